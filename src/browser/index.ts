@@ -145,7 +145,7 @@ function storesOn(
     const request = ownFetch ?? fetch;
     /** By position, whether this connection has had an event of that value. */
     const answered: boolean[] = [];
-    const parse = eventParser(answered, fieldsOf);
+    const parse = eventParser(answered, fieldsOf, reconnect);
     let hasAll = false;
 
     function fail(failure = OUTAGE): void {
@@ -284,10 +284,12 @@ function failed(failure: Failure): Partial<State> {
  * only one of them stops during a suspension, events seem either early, which corrects the relation, or late, which ends the stream.
  *
  * @param answered - The parser marks the position of each value that has had an event.
+ * @param reconnect - Called when the server ends the stream only so that its route runs again.
  */
 function eventParser(
   answered: boolean[],
   fieldsOf: (head: Head, json: string) => Partial<State>,
+  reconnect: () => void,
 ): (text: string) => Progress {
   let partial = '';
   /** The events of `eventStream` have no type. */
@@ -315,6 +317,7 @@ function eventParser(
         answered[head[0]] = true;
       }
     } else if (/^event: \[/.test(line)) head = JSON.parse(line.slice(7));
+    else if (line === 'event: renew') soon(reconnect);
     else isKeepAlive = line === 'event: alive';
   }
 

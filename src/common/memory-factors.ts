@@ -36,10 +36,18 @@ export const RESERVE_SHARE_MIN = 0.1;
 export const GUARANTEED_SHARE = 0.05;
 /** The drafts of all leaders divide this share equally, and a draft may also use the part that the others leave free. */
 export const DRAFTS_SHARE = 0.05;
-/** All watches may take this share, which they borrow from the reserve. */
-export const WATCHES_SHARE = 0.1;
 /** The heap that a replica takes with an empty state. That of a definition takes up to a quarter more. */
 export const GROUP_BYTES = 96 * 1024;
+
+// Watches (`WatchBudget`, `StreamShare`).
+
+/** The watches of a thread may take this share, which they borrow from the reserve. */
+export const WATCHES_SHARE = 0.1;
+/** The most that the watches of one replica keep, however large its heap is. */
+export const WATCHES_BYTES_MAX = 256 * 2 ** 20;
+/** The shares of those limits up to which all event streams are served, and which the results of one stream may take. */
+export const STREAMS_SHARE = 3 / 4;
+export const ONE_STREAM_SHARE = 1 / 16;
 
 // Migration slots (`SlotQueue`).
 

@@ -32,6 +32,8 @@ export interface DefinedHooks {
   readonly inputs: InputChecks;
   /** Called before each run of a query, with the same object. Returns a promise, which never rejects, if that must wait. */
   prepareQuery(call: unknown): Promise<void> | undefined;
+  /** Returns all that the outcome of a prepared query depends on besides the state, as data. It is null if the call or its input is invalid. */
+  runOf(call: unknown): readonly unknown[] | null;
   /** Describes slips in this code, and where it disagrees with the applied state. A text stays the same while its cause lasts. */
   warnings(): string[];
   /** These two make up `warnings`. */

@@ -100,6 +100,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
         },
         inputs: handlers.inputs,
         prepareQuery: (call) => handlers.prepareQuery(call),
+        runOf: (call) => handlers.runOf(call),
       }),
     };
   }

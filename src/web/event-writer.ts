@@ -5,7 +5,7 @@ import { nodeClock } from '../platform/system/node-clock.ts';
 import { Timer } from '../platform/timer.ts';
 import { type OptionTable, unchecked } from '../raft/option-validation.ts';
 import { logRepeatedFailure } from './failure-log.ts';
-import { keepAliveAt, withHead } from './json-event.ts';
+import { keepAliveAt, renewalAt, withHead } from './json-event.ts';
 import { processState } from './process-state.ts';
 
 /** The options of `liveEndpoint`, `eventStream` and their forms for `node:http`. */
@@ -29,6 +29,8 @@ const TIMEOUT_MS = 5000;
 const KEEP_ALIVE_MS = 5000;
 /** A framework may drop a response without cancelling its body, as Next.js does if the browser has already left. */
 const UNREAD_MS_MAX = 60_000;
+/** A route checks a login only when it runs, so a stream ends at an age in this range, and its page reconnects. */
+const AGE_MS = { min: 240_000, spread: 60_000 };
 /** A large event is read in parts, so that a slow reader is not mistaken for one that has gone. */
 const CHUNK_BYTES_MAX = 64 * 1024;
 
@@ -41,6 +43,9 @@ const streamOptions: OptionTable<EventStreamOptions> = {
 /**
  * The bytes of one event stream, for one reader. It holds only the event that is being read and the latest event of each value,
  * so a slow reader skips results. The values take turns. `end` releases the timer and the listeners.
+ *
+ * Once the stream has reached its age, it takes no further event, and ends when the reader has had the earlier ones. So a slow link
+ * still gets its values, but reading slowly gives no access to later ones.
  */
 export class EventWriter {
   /** The timeout of the stream's watches. */
@@ -48,6 +53,8 @@ export class EventWriter {
   readonly #logger: PlainLogger | undefined;
   readonly #clock = nodeClock();
   readonly #createdAt = this.#clock.now();
+  /** The microseconds of the clock spread the pages that have connected together, as after a deploy. */
+  readonly #ageMs = AGE_MS.min + Math.floor((1000 * this.#createdAt) % AGE_MS.spread);
   /** Measures the silence while the reader waits, and otherwise the reader's absence. */
   readonly #timer = new Timer(this.#clock);
   readonly #ended = new AbortController();
@@ -85,7 +92,7 @@ export class EventWriter {
   /** @param create - Called only if the reader is ready before the value's next event. Null ends the stream. */
   put(valueIndex: number, create: () => StreamEvent | null): void {
     if (this.ended.aborted) return;
-    this.#pending.set(valueIndex, create);
+    if (!this.#isExpired) this.#pending.set(valueIndex, create);
     this.#answer();
   }
 
@@ -128,6 +135,7 @@ export class EventWriter {
       this.#begin(event);
     }
     if (this.#unread !== null) this.#givePartOf(this.#unread);
+    else if (this.#isExpired) this.#giveRenewal();
     // The time counts from the beginning of the last event, because a page that took long to read it is no longer live.
     else this.#timer.start(this.#eventAtMs + KEEP_ALIVE_MS - this.#elapsedMs, () => this.#giveKeepAlive());
   }
@@ -136,10 +144,14 @@ export class EventWriter {
     return this.#clock.now() - this.#createdAt;
   }
 
+  get #isExpired(): boolean {
+    return this.#elapsedMs >= this.#ageMs;
+  }
+
   #begin(event: StreamEvent): void {
     this.#unread = event;
     this.#isUnreadBegun = false;
-    this.#eventAtMs = this.#elapsedMs;
+    this.#eventAtMs = Math.min(this.#elapsedMs, this.#ageMs);
   }
 
   #givePartOf({ type, data }: StreamEvent): void {
@@ -150,8 +162,13 @@ export class EventWriter {
   }
 
   #giveKeepAlive(): void {
-    this.#eventAtMs = this.#elapsedMs;
+    this.#eventAtMs = Math.min(this.#elapsedMs, this.#ageMs);
     this.#give(keepAliveAt(this.#eventAtMs));
+  }
+
+  #giveRenewal(): void {
+    this.#give(renewalAt(this.#ageMs));
+    this.end();
   }
 
   #give(chunk: Uint8Array): void {

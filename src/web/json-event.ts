@@ -18,6 +18,11 @@ export function keepAliveAt(elapsedMs: number): Uint8Array {
   return encoder.encode(`event: alive\n${timeLine(elapsedMs)}data:\n\n`);
 }
 
+/** The last event of a stream that has reached its age. The page then reconnects at once, and reports no failure. */
+export function renewalAt(elapsedMs: number): Uint8Array {
+  return encoder.encode(`event: renew\n${timeLine(elapsedMs)}data:\n\n`);
+}
+
 /** Puts a stream's own lines before the first part of an event's data, which other streams share. */
 export function withHead(type: string | undefined, elapsedMs: number, part: Uint8Array): Uint8Array {
   const typeLine = type === undefined ? '' : `event: ${type}\n`;

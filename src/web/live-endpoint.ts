@@ -12,6 +12,7 @@ import { type EventStreamOptions, EventWriter, type StreamEvent } from './event-
 import { resultErrorOf } from './json-event.ts';
 import { isShutdown, logEnd, loggedResultError, QueryResults, type WatchableQuery } from './query-results.ts';
 import { assertNodeResponse, type NodeResponse, responseOf, send } from './responses.ts';
+import { StreamShare } from './stream-share.ts';
 import { type WantedValue, wantedValuesOf } from './wanted-values.ts';
 
 type Choice = readonly [query: WatchableQuery, input?: unknown] | null;
@@ -43,6 +44,12 @@ type Carrying<Values> = { readonly '~values'?: Values };
 interface LiveResponse<Values> extends Response, Carrying<Values> {
   // biome-ignore lint/suspicious/noExplicitAny: only `any` is assignable to a type without being its subtype.
   readonly type: any;
+}
+
+interface Stream {
+  readonly writer: EventWriter;
+  readonly values: LiveValues;
+  readonly share: StreamShare;
 }
 
 const NO_DATA = new TextEncoder().encode('data: null\n\n');
@@ -109,13 +116,13 @@ function assertValues(values: LiveValues): void {
 function open(writer: EventWriter, values: LiveValues, wanted: readonly (WantedValue | null)[]): void {
   if (writer.ended.aborted) return;
   writer.open();
-  for (const [at, one] of wanted.entries()) void follow(writer, values, one, at);
+  const stream = { writer, values, share: new StreamShare() };
+  for (const [at, one] of wanted.entries()) void follow(stream, one, at);
 }
 
 /** It never rejects, and a failure concerns only this value. */
 async function follow(
-  writer: EventWriter,
-  values: LiveValues,
+  { writer, values, share }: Stream,
   wanted: WantedValue | null,
   at: number,
 ): Promise<void> {
@@ -134,6 +141,10 @@ async function follow(
         loggedResultError(writer, next.refusal);
         return writer.put(at, () => ({ type: typeOf(at, statusOf(next.refusal), next), data: NO_DATA }));
       }
+      if (!share.takes(at, next)) {
+        results.end();
+        throw share.refusal();
+      }
       writer.put(at, () => resultEvent(at, results, next));
     }
   } catch (error) {
@@ -141,6 +152,8 @@ async function follow(
     if (isShutdown(error)) return writer.end();
     logEnd(writer, `the live value ${name}`, error);
     fail(statusOf(error));
+  } finally {
+    share.release(at);
   }
 }
 

@@ -36,10 +36,11 @@ export class QueryResults {
       throw new TypeError("the query's input has the options of the stream. Pass undefined before them");
     this.#writer = writer;
     this.#watch = query.watch(input as never, { timeoutMs: writer.timeoutMs });
-    const end = (): void => void this.#watch.return();
-    if (writer.ended.aborted) end();
-    else onAbort(writer.ended, end);
+    if (writer.ended.aborted) this.end();
+    else onAbort(writer.ended, this.end);
   }
+
+  readonly end = (): void => void this.#watch.return();
 
   /** Resolves with null at the end. */
   async next(): Promise<VersionedResult | null> {

@@ -121,6 +121,35 @@ describe('a stream', () => {
     expect(fake.watch.return).not.toHaveBeenCalled();
   });
 
+  it.each(['idle', 'busy'])('ends with a renewal after four to five minutes, if it is %s', async (kind) => {
+    const { next, emit, watch } = await opened();
+    const beganAt = performance.now();
+    let last: string;
+    for (let chunk = await next(); chunk !== undefined;) {
+      last = chunk;
+      const reading = next();
+      if (!last.includes('renew')) await vi.advanceTimersByTimeAsync(5000);
+      if (kind === 'busy') await emit(performance.now());
+      chunk = await reading;
+    }
+    expect(last).toBe('event: renew\ndata:\n\n');
+    expect(performance.now() - beganAt).toBeGreaterThanOrEqual(240_000);
+    expect(performance.now() - beganAt).toBeLessThanOrEqual(310_000);
+    expect(watch.return).toHaveBeenCalled();
+  });
+
+  it('gives a slow reader the values from before its age, and no later one', async () => {
+    const { next, emit } = await opened({}, 'x'.repeat(7 * 65_536));
+    await emit('early');
+    let text = '';
+    for (let chunk = ''; chunk !== undefined; chunk = await next()) {
+      text += chunk;
+      await vi.advanceTimersByTimeAsync(59_000);
+      if (text.length > 5 * 65_536) await emit('late');
+    }
+    expect(text.slice(-50)).toMatch(/x"\n\ndata: "early"\n\nevent: renew\ndata:\n\n$/);
+  });
+
   it('is empty if its signal aborts before the first value', async () => {
     const stop = new AbortController();
     const opening = eventStream(fakeQuery().query, undefined, { signal: stop.signal });

@@ -7,6 +7,7 @@ import { connectAdmin } from 'kontiki/client';
 import { type Service, start } from 'kontiki/service';
 import { liveEndpoint, sendLiveEndpoint } from 'kontiki/web';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { nodeHeap } from '../../src/platform/system/node-heap.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { SECRET } from '../transport/secrets.ts';
 import { boxMachine, fakeQuery, readerOf, recordingLogger } from './support.ts';
@@ -79,6 +80,23 @@ describe("the endpoint of a service's queries", () => {
     expect([await next(), lines]).toEqual([[0, 500, null], [expect.stringContaining('NaN')]]);
     await other.emit(2);
     expect(await next()).toEqual([1, 200, 2]);
+  });
+
+  it("fails the values beyond the stream's share, but not one large value, small ones beside it, or equal ones", async () => {
+    // The share of one stream is then 10,000 bytes.
+    const limit = vi.spyOn(nodeHeap, 'limit').mockReturnValueOnce(24 * 2 ** 20 + 1_600_000);
+    onTestFinished(() => limit.mockRestore());
+    const { logger, lines } = recordingLogger();
+    const inputs = [[50_000, 0], [50_000, 1], [4900], [4901], [4902]];
+    const wanted = asking(...inputs.map((input) => `text:${JSON.stringify(input)}`));
+    const next = eventsOf(liveEndpoint(wanted, { text: (input) => [box.text, input] }, { logger }));
+    const statuses = [];
+    for (const _ of inputs) {
+      const [at, status] = await next();
+      statuses[at] = status;
+    }
+    expect(statuses).toEqual([200, 200, 200, 200, 503]);
+    expect(lines).toEqual([expect.stringContaining('the results of one stream may take 10000 bytes')]);
   });
 
   it("keeps the headers of Fastify's hooks, and answers HEAD there", async () => {

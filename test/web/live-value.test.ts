@@ -119,6 +119,31 @@ it('stays live through keep-alives, and notices 12 s of silence', async () => {
   expect([get(), requests.length]).toEqual([{ value: 2, isLive: true, failure: null }, 2]);
 });
 
+describe('after a renewal', () => {
+  async function renewed() {
+    const store = await subscribed();
+    await requests[0].send(':0\ndata: 1\n\n');
+    store.listener.mockClear();
+    await Promise.all([requests[0].send('event: renew\n:0\ndata:\n\n'), requests[0].end()]);
+    return store;
+  }
+
+  it('reconnects at once, and stays live throughout', async () => {
+    const { listener } = await renewed();
+    expect(requests).toHaveLength(2);
+    vi.advanceTimersByTime(5000);
+    await requests[1].send(':0\ndata: 2\n\n');
+    expect(listener.mock.calls).toEqual([[{ value: 2, isLive: true, failure: null }]]);
+    expect(requests).toHaveLength(2);
+  });
+
+  it('loses its value if the route refuses the login', async () => {
+    const { get } = await renewed();
+    await requests[1].answer(new Response(null, { status: 401 }));
+    expect(get()).toEqual({ value: undefined, isLive: false, failure: { isRefusal: true, status: 401 } });
+  });
+});
+
 describe('on a slow link', () => {
   const valueAt = (ms: number) => `:${ms}\ndata: ${ms}\n\n`;
   const aliveAt = (ms: number) => `event: alive\n:${ms}\ndata:\n\n`;

@@ -10,6 +10,7 @@ export const boxMachine = (version = 1) =>
     queries: {
       content: (db) => db.box.get().content,
       version: () => version,
+      text: (_db, [length]: number[]) => 'x'.repeat(length),
       /** Returns what a table cannot store, once the box is not empty. */
       odd: (db, kind: 'map' | 'date') =>
         db.box.get().content && { odd: kind === 'map' ? new Map() : new Date(Number.NaN) },

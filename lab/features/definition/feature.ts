@@ -67,6 +67,11 @@ export const definitionFeature: Feature = {
       'a refusal undoes several writes': ['this.#takeBack(undo.splice(kept));', 'undo.length > kept + 1'],
       'a migration converts a row': 'yield decodeRow(row);',
     },
+    'src/definition/tables/read-limits.js': {
+      "a query's list exceeds the weight limit": 'throw context.query.failure;',
+      'an answer is weighed': "const remedy = 'Return fewer rows",
+    },
+    'src/definition/tables/scans.js': { 'a scan yields a row': 'this.#context.rowsRead += 1;' },
     'src/definition/tables/tree.js': {
       'a tree gets a third level': ['this.#split(root, 0, key);', 'this.#height > 1'],
       'a tree loses a level': 'this.#height -= 1;',

@@ -17,6 +17,7 @@ interface Request {
 const NAMES: readonly CommandName[] = ['transfer', 'transfer', 'transfer', 'hold', 'hold', 'cancel', 'reset'];
 const ACCOUNTS = 4;
 const RECENT_MAX = 12;
+const BALLAST_MAX = 100;
 
 /** Draws the calls of the ledger, and checks their outcomes. A third of the commands are retries, through any target. */
 export class LedgerCalls {
@@ -29,12 +30,19 @@ export class LedgerCalls {
   readonly #converting: ReturnType<typeof defineLedger>;
   readonly #names: readonly string[];
   readonly #recent: Request[] = [];
+  /** The lower of the members' two limits, or 0 if the scenario sets none. */
+  readonly #weightMax: number;
+  readonly #ballast: Pick<Transfer, 'ballast'>;
   #requests = 0;
 
   constructor(scenario: Scenario, checker: LedgerChecker, random: Random, hasNewCommand = false) {
     this.#scenario = scenario;
     this.#checker = checker;
     this.#random = random;
+    this.#weightMax = scenario.cluster.limits.requestWeight ?? 0;
+    // An object weighs 96 bytes, so three rows exceed the lower limit. A leader that runs handlers alone would refuse their list.
+    const ballast = hasNewCommand ? 0 : Math.min(BALLAST_MAX, Math.floor(this.#weightMax / 240));
+    this.#ballast = ballast === 0 ? {} : { ballast };
     const plain = ledgerOptions({ min: 1, max: 3 }, checker.idempotencyMs);
     const latest = hasNewCommand ? erraticOptions(plain, true, { draw: null, bonusOf: () => 0 }) : plain;
     this.#ledger = defineLedger(latest);
@@ -46,8 +54,10 @@ export class LedgerCalls {
   async make(target: CallTarget, timeoutMs: number): Promise<void> {
     const calls = (this.#random.integer(0, 3) === 0 ? this.#converting : this.#ledger).bind(target);
     try {
-      if (this.#random.integer(0, 6) === 0) await this.#read(calls.account, timeoutMs);
-      else await this.#propose(calls, timeoutMs);
+      if (this.#random.integer(0, 6) > 0) await this.#propose(calls, timeoutMs);
+      else if (this.#weightMax > 0 && this.#random.integer(0, 2) === 0)
+        await this.#readBallast(calls.ballast, timeoutMs);
+      else await this.#read(calls.account, timeoutMs);
     } catch (error) {
       if (!isExcused(this.#scenario, error)) throw error;
     }
@@ -59,6 +69,16 @@ export class LedgerCalls {
     const found = Object(answer instanceof CommandRefused ? answer.details : answer);
     if (found.id !== id) this.#checker.report(`the query for account ${id} gave ${JSON.stringify(found)}`);
     scramble(found);
+  }
+
+  /** An item weighs 12 bytes, and every second member has twice the limit. */
+  async #readBallast(
+    ballast: (length: number, options: object) => Promise<unknown>,
+    timeoutMs: number,
+  ): Promise<void> {
+    const isHeavy = this.#random.integer(0, 3) === 0;
+    await ballast(isHeavy ? Math.ceil(this.#weightMax / 4) : 1, { timeoutMs });
+    if (isHeavy) this.#checker.report('a query was answered beyond the weight limit');
   }
 
   async #propose(
@@ -82,7 +102,13 @@ export class LedgerCalls {
     const earlier = this.#recent[integer(0, RECENT_MAX)];
     if (earlier !== undefined && integer(0, 3) === 0) return earlier;
     const request = ++this.#requests;
-    const input = { request, from: integer(0, ACCOUNTS), to: integer(0, ACCOUNTS), amount: integer(1, 9) };
+    const input = {
+      request,
+      from: integer(0, ACCOUNTS),
+      to: integer(0, ACCOUNTS),
+      amount: integer(1, 9),
+      ...this.#ballast,
+    };
     const name = this.#names[integer(0, this.#names.length)] as CommandName;
     if (integer(0, 4) === 0) return { name, input, idempotencyKey: undefined };
     // A few requests reuse the key of another.

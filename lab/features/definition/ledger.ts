@@ -24,14 +24,18 @@ export interface Transfer {
   readonly from: number;
   readonly to: number;
   readonly amount: number;
+  /** The number of objects in a row of ballast. Only a replayed transfer under a weight limit has it. */
+  readonly ballast?: number;
 }
 
 const OPENING_BALANCE = 10;
+const BALLAST_ROWS = 7;
 
 const tables = {
   accounts: table((account: Account) => account.id),
   holds: table((hold: Transfer) => String(hold.request), { payer: ({ from, amount }) => [from, amount] }),
   counts: cell({ calls: 0 }),
+  ballast: table((row: { id: number; parts: Record<string, number>[] }) => row.id),
 };
 const events = { moved: stream<Transfer>({ historyEvents: 5 }) };
 
@@ -57,6 +61,22 @@ function count(db: Db): number {
   return db.counts.set(counts).calls;
 }
 
+/** Deletes the first holds in the first step of a scan, and puts each back when the scan reaches it. */
+function reinsertHolds(db: Db): void {
+  const range = { index: 'payer', limit: 3 } as const;
+  const undeleted = db.holds.list(range);
+  for (const hold of db.holds.scan(range)) {
+    for (const { request } of undeleted.splice(0)) db.holds.delete(String(request));
+    db.holds.put(hold);
+  }
+}
+
+/** The list soon exceeds the weight limit of some members, and must still succeed on all. */
+function addBallast(db: Db, { request, ballast = 0 }: Transfer): number {
+  db.ballast.put({ id: request % BALLAST_ROWS, parts: Array.from({ length: ballast }, () => ({})) });
+  return db.ballast.list().length;
+}
+
 const commands = {
   transfer(db: Db, transfer: Transfer, { emit, version }: Meta) {
     const { request, from, to, amount } = transfer;
@@ -65,7 +85,7 @@ const commands = {
       add(db, to, amount, request),
       add(db, from, version < 2 ? -amount : -amount - 1, request),
     ];
-    return { call, sequence, accounts };
+    return { call, sequence, accounts, ...(transfer.ballast && { ballast: addBallast(db, transfer) }) };
   },
   /** Takes the amount now, and pays it when a timer fires. */
   hold(db: Db, hold: Transfer, { timers, stamp }: Meta) {
@@ -76,7 +96,8 @@ const commands = {
   /** Returns the largest hold of an account. */
   cancel(db: Db, { request, from }: Transfer, { timers }: Meta) {
     count(db);
-    const [hold] = db.holds.list({ index: 'payer', prefix: [from], reverse: true, limit: 1 });
+    reinsertHolds(db);
+    const [hold] = db.holds.scan({ index: 'payer', prefix: [from], reverse: true });
     if (hold === undefined) throw new CommandRefused('no hold');
     db.holds.delete(String(hold.request));
     timers.cancel('settle', String(hold.request));
@@ -100,7 +121,7 @@ export const VIEWS = {
     const { rows, cursor } = db.holds.page({ index: 'payer', limit: 2 });
     return { rows, hasMore: cursor !== null };
   },
-  holds: (db: Readable) => db.holds.list({ index: 'payer', prefix: [2] }),
+  holds: (db: Readable) => db.holds.scan({ index: 'payer', prefix: [2] }).toArray(),
   count: (db: Readable) => db.holds.count({ index: 'payer', prefix: [0] }),
 };
 
@@ -161,6 +182,8 @@ export function ledgerOptions({ min, max }: VersionRange, idempotencyMs: number)
         if (account === undefined) throw new CommandRefused('no such account', { id });
         return account;
       },
+      /** Its list or its answer may exceed a weight limit. */
+      ballast: (db: Readable, length: number) => Array<number>(length).fill(db.ballast.list().length),
       view: (db: Readable, name: ViewName) => VIEWS[name](db),
       largeView(db: Readable, name: ViewName) {
         const value = VIEWS[name](db);

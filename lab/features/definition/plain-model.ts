@@ -223,6 +223,7 @@ export class PlainModel {
       delete: (key: unknown) => store(others(key)),
       clear,
       list,
+      scan: (range: Range) => list(range).values(),
       async *[Symbol.asyncIterator]() {
         yield* list();
       },

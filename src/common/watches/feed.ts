@@ -1,4 +1,5 @@
 import { parseResult, type WatchedResult, type WatchRequest } from './protocol.ts';
+import type { ResultPool } from './result-pool.ts';
 import type { Sleeper, Wakeups } from './wakeups.ts';
 
 /** The node or client that connects a `Feed` to a replica. */
@@ -19,6 +20,12 @@ export interface FeedViewer extends Sleeper {
   fail(error: unknown): void;
 }
 
+/** What the feeds of one node or client share. */
+export interface FeedParts {
+  readonly wakeups: Wakeups;
+  readonly results: ResultPool;
+}
+
 /**
  * The one request that all equal watches of a node or client share.
  *
@@ -34,6 +41,7 @@ export class Feed implements Sleeper {
   readonly source: FeedSource;
   readonly #call: Uint8Array;
   readonly #wakeups: Wakeups;
+  readonly #results: ResultPool;
   readonly #onEnded: () => void;
   readonly #viewers = new Set<FeedViewer>();
   /** The viewers that need a first value from the next request, and those that get it from the current one. */
@@ -45,9 +53,10 @@ export class Feed implements Sleeper {
   #hasCredit = false;
   #isEnded = false;
 
-  constructor(call: Uint8Array, wakeups: Wakeups, sourceOf: (feed: Feed) => FeedSource, onEnded: () => void) {
+  constructor(call: Uint8Array, parts: FeedParts, sourceOf: (feed: Feed) => FeedSource, onEnded: () => void) {
     this.#call = call;
-    this.#wakeups = wakeups;
+    this.#wakeups = parts.wakeups;
+    this.#results = parts.results;
     this.#onEnded = onEnded;
     this.source = sourceOf(this);
   }
@@ -91,11 +100,13 @@ export class Feed implements Sleeper {
 
   /** Accepts the message of a result. The feed keeps its memory. */
   receive(message: Uint8Array): void {
+    if (this.#isEnded) return;
     const result = parseResult(message);
     this.#isFresh = false;
     this.#hasCredit = false;
     if (result.digest !== this.latest?.digest) {
-      this.latest = result;
+      this.#results.release(this.latest);
+      this.latest = this.#results.hold(result);
       this.#wakeAll(this.#waiting);
     }
     this.#wakeAll(this.#joined);
@@ -129,6 +140,7 @@ export class Feed implements Sleeper {
   #end(): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
+    this.#results.release(this.latest);
     this.#onEnded();
     this.source.release();
   }

@@ -2,6 +2,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { SubscribeOptions, Subscription } from '../subscriptions/subscription.ts';
 import { Feed, type FeedSource } from './feed.ts';
 import { keyOfCall, watchedCall } from './protocol.ts';
+import { ResultPool } from './result-pool.ts';
 import { Viewer, type ViewerParts } from './viewer.ts';
 import { Wakeups } from './wakeups.ts';
 
@@ -15,6 +16,7 @@ export function isWatching(options: SubscribeOptions): options is WatchingOption
 export class Feeds implements ViewerParts {
   readonly clock: Clock;
   readonly wakeups: Wakeups;
+  readonly results = new ResultPool();
   readonly #sourceOf: (feed: Feed) => FeedSource;
   readonly #feeds = new Map<string, Feed>();
 
@@ -31,8 +33,7 @@ export class Feeds implements ViewerParts {
 
   feedOf(call: Uint8Array): Feed {
     const key = keyOfCall(call);
-    const feed =
-      this.#feeds.get(key) ?? new Feed(call, this.wakeups, this.#sourceOf, () => this.#feeds.delete(key));
+    const feed = this.#feeds.get(key) ?? new Feed(call, this, this.#sourceOf, () => this.#feeds.delete(key));
     this.#feeds.set(key, feed);
     return feed;
   }

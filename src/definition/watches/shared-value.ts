@@ -23,8 +23,9 @@ export type Frozen<Value> = Value extends
       : { readonly [Name in keyof Value]: Frozen<Value[Name]> };
 
 /**
- * The key of a watch's internal method that is like `next`, but yields the function that `share` has returned. All viewers of a
- * result get the same function, so it identifies that result. Other copies of Kontiki use this key too.
+ * The key of a watch's internal method that is like `next`, but yields a function that decodes the result. All viewers of a result
+ * get the same function, so it identifies that result. Other copies of Kontiki use this key too. An event stream must use it from its
+ * watch's first value on.
  */
 export const nextShared: unique symbol = Symbol.for('kontiki.nextShared');
 
@@ -36,6 +37,8 @@ export const nextVersioned: unique symbol = Symbol.for('kontiki.nextVersioned');
 
 export interface VersionedResult {
   readonly result: () => unknown;
+  /** The size of the encoded result, if it is known. */
+  readonly bytes?: number;
   /** The query's refusal, which `result` throws. It is the last result of its watch. */
   readonly refusal?: Error;
   /** The version that was active when the query ran. Only a watch that has asked for it gets one. */

@@ -7,8 +7,9 @@ import { type WatchedResult, watchedCall } from '../../common/watches/protocol.t
 import { ownCopy } from '../../platform/bytes/own-copy.ts';
 import { type OptionTable, unchecked, validateOptions } from '../../raft/option-validation.ts';
 import { ATTEMPTS_MAX } from '../call-sender.ts';
-import { askingForVersion, type DefinedCall, type Outcome, settle } from '../envelope.ts';
-import { nextShared, nextVersioned, share, type VersionedResult } from './shared-value.ts';
+import { type DefinedCall, type Outcome, ofStream, settle } from '../envelope.ts';
+import { encodedResultOf } from './encoded-result.ts';
+import { nextShared, nextVersioned, share } from './shared-value.ts';
 
 /** The options of `watch`. */
 export interface WatchOptions {
@@ -49,7 +50,7 @@ const watchOptions: OptionTable<WatchOptions> = { signal: unchecked, timeoutMs: 
 const calls = msgpackCodec<DefinedCall>();
 const outcomes = untrustedMsgpackCodec<Outcome>();
 /** Equal watches get the same result object, so only the first of them decodes it. */
-const values = new WeakMap<WatchedResult, VersionedResult>();
+const values = new WeakMap<WatchedResult, () => unknown>();
 
 /** This is not a generator, because the `return` of one would wait for the next value. */
 export class QueryWatch implements Watch<unknown> {
@@ -61,7 +62,8 @@ export class QueryWatch implements Watch<unknown> {
   #opening: Promise<void> | null = null;
   #results: Subscription<WatchedResult> | null = null;
   #isEnded = false;
-  #asksForVersion = false;
+  /** Null unless the watch serves an event stream. */
+  #stream: { readonly asksForVersion: boolean } | null = null;
 
   constructor(target: WatchTarget, name: string, prepare: () => WatchedCall, options: WatchOptions = {}) {
     this.#target = target;
@@ -81,16 +83,17 @@ export class QueryWatch implements Watch<unknown> {
   }
 
   [nextShared](): Promise<IteratorResult<unknown>> {
-    return this.#next((result) => sharedIn(result).result);
+    this.#stream ??= { asksForVersion: false };
+    return this.#next((watched) => encodedResultOf(watched).result);
   }
 
   async [nextVersioned](): Promise<IteratorResult<unknown>> {
-    this.#asksForVersion = true;
+    this.#stream ??= { asksForVersion: true };
     let latest: WatchedResult | undefined;
     try {
       return await this.#next((watched) => {
         latest = watched;
-        return { ...sharedIn(watched), clusterId: this.#target.clusterId };
+        return { ...encodedResultOf(watched), clusterId: this.#target.clusterId };
       });
     } catch (refusal) {
       if (latest === undefined || !(refusal instanceof CommandRefused)) throw refusal;
@@ -161,7 +164,7 @@ export class QueryWatch implements Watch<unknown> {
   async #open(): Promise<void> {
     const query = await (await this.#call).envelope;
     if (this.#isEnded) return;
-    const call = this.#asksForVersion ? askingForVersion(query) : query;
+    const call = this.#stream === null ? query : ofStream(query, this.#stream.asksForVersion);
     const { signal, timeoutMs } = this.#options;
     const options: WatchingOptions = { signal, timeoutMs, [watchedCall]: ownCopy(calls.encode(call)) };
     this.#results = this.#target.subscribe(`${this.#name}.watch`, options) as Subscription<WatchedResult>;
@@ -169,13 +172,6 @@ export class QueryWatch implements Watch<unknown> {
 }
 
 /** @throws CommandRefused if the query has refused. */
-function sharedIn(watched: WatchedResult): VersionedResult {
-  const known = values.get(watched);
-  if (known !== undefined) return known;
-  const outcome = outcomes.decode(watched.outcome);
-  const shared = { result: share(settle(outcome)), version: outcome[2] as number | undefined };
-  values.set(watched, shared);
-  return shared;
+function valueIn(watched: WatchedResult): unknown {
+  return values.getOrInsertComputed(watched, () => share(settle(outcomes.decode(watched.outcome))))();
 }
-
-const valueIn = (watched: WatchedResult): unknown => sharedIn(watched).result();

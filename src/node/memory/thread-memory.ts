@@ -56,10 +56,10 @@ export class ThreadMemory {
     return Math.max(share / Math.max(1, this.#groups.size), share - othersBytes);
   }
 
-  /** Counts a change in the memory of a replica's watches. Returns false if those of the thread now take too much. */
-  reserveForWatches(bytes: number): boolean {
+  /** Counts a change in the memory of a replica's watches. Returns the share of their limit that those of the thread now take. */
+  addWatched(bytes: number): number {
     this.#watchedBytes += bytes;
-    return this.#watchedBytes <= WATCHES_SHARE * this.roomBytes;
+    return this.#watchedBytes / (WATCHES_SHARE * this.roomBytes);
   }
 
   /** @param group - Any object that stands for the group. */

@@ -50,6 +50,13 @@ export const watchesFeature: Feature = {
   aim: (random, document) => pick(random, [atSnapshots, atStuckFollowers, atMoves])(random, document),
   companions: ['writes', 'clients', 'membership', 'hosts'],
   situations: {
+    'src/definition/replica/watches/query-runs.js': {
+      'a query takes over the run of another': ['const bytesBefore = ', 'run.number > query.runsSeen'],
+      'a query takes over a stale run': [
+        'const bytesBefore = ',
+        'run.number > query.runsSeen && run.isStale',
+      ],
+    },
     'src/common/watches/feed.js': {
       'a viewer joins a watch that has a result': ['this.#joining.add(viewer);', 'this.latest !== null'],
       'a watch continues on another replica': ['const known = ', 'this.latest !== null && !this.#isFresh'],

@@ -23,7 +23,10 @@ const VALUES = [1, 1, 2, 3, 10, 10, Number.POSITIVE_INFINITY];
 /** The reasons with which a replica that cannot serve reads ends a watch. */
 const REPLICA_REASONS = ['isolated', 'disk-nearly-full'];
 
-const ledger = defineLedger(ledgerOptions({ min: 1, max: 1 }, 1));
+/** The two send their calls in different formats, so their watches share no request, but they share the runs of a query. */
+const ledgers = (['commands', 'writes'] as const).map((replicate) =>
+  defineLedger({ ...ledgerOptions({ min: 1, max: 1 }, 1), replicate }),
+);
 
 /** Opens watches on random members and on a client. Some viewers are slow, some leave, and the others must get the latest result. */
 export class LedgerWatches {
@@ -35,6 +38,7 @@ export class LedgerWatches {
   readonly #ended = new AbortController();
   /** The clock of each member's latest process. */
   readonly #clocks = new Map<NodeId, Clock>();
+  #opened = 0;
   #isDone = false;
 
   constructor(checker: WatchChecker, run: SimulatedRun, group: CheckedGroup) {
@@ -110,6 +114,7 @@ export class LedgerWatches {
     const pauseMs = this.#random.chance(250) ? this.#random.integer(1, 400) : 0;
     const timeoutMs = this.#random.chance(200) ? this.#run.scenario.workload.timeoutMs : undefined;
     let left = pick(this.#random, VALUES);
+    const ledger = ledgers[this.#opened++ % ledgers.length] as (typeof ledgers)[number];
     const clock = pauseMs === 0 ? this.#clocks.get(viewer.place) : undefined;
     const onEnded = clock && this.#checker.stale.follow(viewer.place, clock, timeoutMs);
     try {

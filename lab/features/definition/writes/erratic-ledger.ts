@@ -125,13 +125,24 @@ function erratic(handler: Handler, source: DrawSource): Handler {
   };
 }
 
-/** Exceeds the weight limit with one row, with many writes, or with the result. The model has no such limit. */
+/** Exceeds the weight limit with one row, with many writes, with a list, or with the result. The model has no such limit. */
 function exceedWeight(db: ErraticDb, { tip, weightMax }: Draw, isModel: boolean): unknown {
   if (isModel) throw new PlannedFailure('too-large');
   const parts = Array.from({ length: Math.ceil(weightMax / Weight.object) }, () => ({}));
   if (tip % 3 === 0) db.notes.put({ id: 'padding', amount: 0, padding: parts });
-  if (tip % 3 === 1) for (const amount of parts.keys()) db.notes.put({ id: 'padding', amount });
+  if (tip % 6 === 1) listTooMuch(db, parts.slice(0, 0.45 * parts.length));
+  if (tip % 6 === 4) for (const amount of parts.keys()) db.notes.put({ id: 'padding', amount });
   return tip % 3 === 2 ? parts : null;
+}
+
+/** Each row is within the lower of the members' limits. The handler must fail although it catches the error. */
+function listTooMuch({ notes }: ErraticDb, padding: object[]): void {
+  for (let amount = 0; amount < 6; amount += 1) notes.put({ id: `padding ${amount}`, amount, padding });
+  try {
+    notes.list();
+  } catch {
+    for (let amount = 0; amount < 6; amount += 1) notes.delete(`padding ${amount}`);
+  }
 }
 
 /** The model accepts any delay, so it always throws instead. */

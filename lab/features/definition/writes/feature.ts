@@ -35,6 +35,9 @@ export const writesFeature: Feature = {
     'src/definition/tables/row-limits.js': {
       'a handler exceeds the weight limit': 'throw shared.writeFailure;',
     },
+    'src/definition/tables/read-limits.js': {
+      "a handler's list exceeds the weight limit": 'throw context.writeFailure;',
+    },
     'src/definition/tables/indexes.js': {
       'a unique index refuses a row': 'if (isTaken(entries, entry, rowKey))',
       'a unique index takes a duplicate from the log': 'content.duplicates += change;',

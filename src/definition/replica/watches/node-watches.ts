@@ -31,12 +31,12 @@ export class NodeWatches implements WatchHooks {
 
   metrics(): Partial<PluginMetrics> {
     if (this.#hub === null) return {};
-    const { size, bytes, runs, runMs } = this.#hub;
+    const { size, budget, runs } = this.#hub;
     return {
       raft_watches: size,
-      raft_watch_bytes: bytes,
-      raft_watch_runs_total: runs,
-      raft_watch_run_seconds_total: runMs / 1000,
+      raft_watch_bytes: budget.bytes,
+      raft_watch_runs_total: runs.count,
+      raft_watch_run_seconds_total: runs.totalMs / 1000,
     };
   }
 

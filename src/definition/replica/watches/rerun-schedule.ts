@@ -79,10 +79,11 @@ export class RerunSchedule<Query> {
    * Records a run that has just ended. The caller has cancelled the query's wait before it.
    *
    * @param isScheduled - Whether `next` has returned the query. No share limits other runs, so their debt could grow without bound.
+   * @param sharedRunMs - The duration of another query's run that this one has taken over. Its own next run may take as long.
    */
-  onRun(query: Query, beganAt: number, isScheduled: boolean): void {
+  onRun(query: Query, beganAt: number, isScheduled: boolean, sharedRunMs?: number): void {
     const now = this.#clock.now();
-    const lastRunMs = now - beganAt;
+    const lastRunMs = sharedRunMs ?? now - beganAt;
     const earlier = this.#histories.get(query);
     const usualMs = Math.min(lastRunMs, earlier?.lastRunMs ?? lastRunMs);
     const lane = usualMs >= SLOW_MS ? this.#slow : this.#quick;

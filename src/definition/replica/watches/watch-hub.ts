@@ -1,17 +1,15 @@
-import { msgpackCodec, untrustedMsgpackCodec } from '../../../common/codec/command-codec.ts';
+import { untrustedMsgpackCodec } from '../../../common/codec/command-codec.ts';
 import { WorkSet } from '../../../common/collections/work-set.ts';
-import { Closed, Overloaded, ReadFailed } from '../../../common/errors.ts';
-import {
-  ACCEPTED,
-  encodeResult,
-  keyOfCall,
-  type WatchRequest,
-  withoutOutcome,
-} from '../../../common/watches/protocol.ts';
+import { Closed, ReadFailed } from '../../../common/errors.ts';
+import { ACCEPTED, keyOfCall, type WatchRequest, withoutOutcome } from '../../../common/watches/protocol.ts';
 import type { PluginNode } from '../../../node/runtime/plugin.ts';
 import { Pacer, Slices } from '../../../platform/slices.ts';
+import { isOfStream } from '../../envelope.ts';
 import type { DefinedHooks } from '../../internals.ts';
+import { QueryRuns } from './query-runs.ts';
 import { RerunSchedule } from './rerun-schedule.ts';
+import type { SharedRun } from './shared-run.ts';
+import { WatchBudget } from './watch-budget.ts';
 import { WatchedQuery, Watcher, type WatchOutlet } from './watched-query.ts';
 
 type WatchHubParts = Pick<
@@ -27,13 +25,10 @@ type WatchHubParts = Pick<
   | 'weights'
 >;
 
-/** The most that the watches of one replica keep. A small heap lowers it (`ThreadMemory.reserveForWatches`). */
-const BYTES_MAX = 256 * 2 ** 20;
 /** The memory that a watcher takes besides its query's input, result and reads. */
 const WATCHER_BYTES = 1000;
 
 const calls = untrustedMsgpackCodec<unknown>();
-const outcomes = msgpackCodec<unknown>();
 
 /**
  * All watches that a node serves, to its own process and to clients. A watcher first passes a linearizable read. From then on, it
@@ -43,10 +38,8 @@ const outcomes = msgpackCodec<unknown>();
  * that is not stale equals the result on that state, because no write has touched what the query read.
  */
 export class WatchHub {
-  /** The memory that the watches keep. */
-  bytes = 0;
-  runs = 0;
-  runMs = 0;
+  readonly budget: WatchBudget;
+  readonly runs: QueryRuns;
   readonly subscriptions: WatchHubParts['subscriptions'];
   readonly #parts: WatchHubParts;
   readonly #defined: DefinedHooks;
@@ -72,6 +65,18 @@ export class WatchHub {
     this.subscriptions = parts.subscriptions;
     this.#parts = parts;
     this.#defined = defined;
+    this.budget = new WatchBudget(parts);
+    const onOutdated = (query: WatchedQuery): void => {
+      this.#outdated.add(query);
+      this.#schedule();
+    };
+    this.runs = new QueryRuns({
+      clock: parts.clock,
+      reads: parts.reads,
+      defined,
+      budget: this.budget,
+      onOutdated,
+    });
     this.#reruns = new RerunSchedule(parts.clock, () => this.#schedule());
     this.#slices = new Slices(parts.clock);
     this.#pacer = new Pacer(parts.clock);
@@ -86,15 +91,15 @@ export class WatchHub {
     const { replica, subscriptions } = this.#parts;
     const obstacle = replica.isClosing ? new Closed(replica.stopped ?? null) : this.#obstacle();
     if (obstacle !== null) throw obstacle;
-    if (this.size >= subscriptions.sizeMax) {
-      const why = `this replica already serves ${this.size} watches; end some, or raise subscriptionsMax`;
-      throw new Overloaded('subscriptions', why);
+    const key = keyOfCall(request.call);
+    const claimant = { isOfStream: isOfStream(key) };
+    this.budget.add(WATCHER_BYTES + key.length);
+    const refusal = this.budget.refusalOfCount(claimant, this.size) ?? this.budget.refusalOfBytes(claimant);
+    if (refusal !== null) {
+      this.budget.add(-WATCHER_BYTES - key.length);
+      throw refusal;
     }
-    if (!this.#reserve(WATCHER_BYTES + request.call.length)) {
-      this.#reserve(-WATCHER_BYTES - request.call.length);
-      throw this.#tooManyBytes();
-    }
-    const watcher = new Watcher(id, outlet, keyOfCall(request.call), request);
+    const watcher = new Watcher(id, outlet, key, request);
     this.#watchers.add(watcher);
     this.#arrived.add(watcher);
     this.#stopListening ??= subscriptions.listen(() => this.#onReplicaChanged());
@@ -121,7 +126,7 @@ export class WatchHub {
     watcher.query = null;
     this.#arrived.delete(watcher);
     this.#due.delete(watcher);
-    this.#reserve(-WATCHER_BYTES - watcher.key.length);
+    this.budget.add(-WATCHER_BYTES - watcher.key.length);
     query?.watchers.delete(watcher);
     if (query?.watchers.size === 0) this.#drop(query);
     if (this.size > 0) return true;
@@ -216,13 +221,17 @@ export class WatchHub {
     const query = this.#queries.get(watcher.key) ?? new WatchedQuery(watcher.key);
     this.#queries.set(query.key, query);
     query.watchers.add(watcher);
+    query.runsSeen = this.runs.count;
     watcher.query = query;
     return query;
   }
 
   #send(watcher: Watcher, query: WatchedQuery): void {
     const beganAt = this.#parts.clock.now();
-    const result = query.result as Uint8Array;
+    const run = query.run as SharedRun<WatchedQuery>;
+    const result = run.result as Uint8Array;
+    // Another query may have renewed the run since this one took it.
+    query.runsSeen = Math.max(query.runsSeen, run.number);
     const message = query.digest === watcher.known ? withoutOutcome(result) : result;
     const { needsNewRun } = watcher;
     watcher.known = query.digest;
@@ -234,20 +243,18 @@ export class WatchHub {
   }
 
   #run(query: WatchedQuery, isScheduled: boolean): void {
-    const { clock } = this.#parts;
-    const beganAt = clock.now();
-    const bytesBefore = query.memoryBytes;
-    let thrown: { readonly error: unknown } | null = null;
+    const beganAt = this.#parts.clock.now();
     try {
-      if (!this.#evaluate(query)) return;
+      const prepared = this.#prepare(query);
+      if (prepared === null) return;
+      const runsBefore = this.runs.count;
+      const { run, hasGrown } = this.runs.renew(query, prepared.call);
+      this.#reruns.onRun(query, beganAt, isScheduled, run.number > runsBefore ? undefined : run.durationMs);
+      if (hasGrown) this.#failWithoutRoom(run.queries);
     } catch (error) {
-      thrown = { error };
+      this.#reruns.onRun(query, beganAt, isScheduled);
+      this.#fail(query, error, true);
     }
-    this.runs += 1;
-    this.runMs += clock.now() - beganAt;
-    this.#reruns.onRun(query, beganAt, isScheduled);
-    const fits = this.#reserve(query.memoryBytes - bytesBefore);
-    if (thrown !== null || !fits) this.#fail(query, thrown);
     for (const watcher of query.watchers) {
       if (!watcher.hasCredit) continue;
       watcher.isOwed = true;
@@ -255,28 +262,15 @@ export class WatchHub {
     }
   }
 
-  /** Each run decodes the input again, because a query may change it. Returns false if the run must wait for its schema. */
-  #evaluate(query: WatchedQuery): boolean {
-    const defined = this.#defined;
+  /** Each run decodes the input again, because a query may change it. Returns null if the run must wait for its schema. */
+  #prepare(query: WatchedQuery): { readonly call: unknown } | null {
     const call = query.preparedCall ?? this.#decode(query);
     query.preparedCall = null;
-    const prepared = defined.prepareQuery(call);
-    if (prepared !== undefined) {
-      query.isPreparing = true;
-      void prepared.then(() => this.#onPrepared(query, call));
-      return false;
-    }
-    let result = ACCEPTED;
-    const run = (): void => {
-      result = encodeResult(outcomes.encode(this.#parts.reads.run(call)));
-    };
-    const reads = defined.track(run, () => {
-      query.isStale = true;
-      this.#outdated.add(query);
-      this.#schedule();
-    });
-    query.setResult(result, reads);
-    return true;
+    const prepared = this.#defined.prepareQuery(call);
+    if (prepared === undefined) return { call };
+    query.isPreparing = true;
+    void prepared.then(() => this.#onPrepared(query, call));
+    return null;
   }
 
   #decode({ key }: WatchedQuery): unknown {
@@ -291,36 +285,24 @@ export class WatchHub {
     for (const watcher of query.watchers) this.resume(watcher);
   }
 
-  #fail(query: WatchedQuery, thrown: { readonly error: unknown } | null): void {
-    const { error } = thrown ?? { error: this.#tooManyBytes() };
+  #failWithoutRoom(queries: Iterable<WatchedQuery>): void {
+    const refusals = Array.from(queries, (query) => [query, this.budget.refusalOfBytes(query)] as const);
+    for (const [query, refusal] of refusals) if (refusal !== null) this.#fail(query, refusal, false);
+  }
+
+  #fail(query: WatchedQuery, error: unknown, isThrown: boolean): void {
     for (const watcher of query.watchers) {
       this.remove(watcher);
-      watcher.outlet.onFailed(watcher, error, thrown !== null);
+      watcher.outlet.onFailed(watcher, error, isThrown);
     }
   }
 
   #drop(query: WatchedQuery): void {
-    this.#reserve(-query.memoryBytes);
-    query.release();
+    this.runs.leave(query);
     this.#queries.delete(query.key);
     this.#firstRuns.delete(query);
     this.#outdated.delete(query);
     this.#reruns.forget(query);
-  }
-
-  /** Counts a change of the memory. Returns false if that is a growth beyond the limit. */
-  #reserve(bytes: number): boolean {
-    this.bytes += bytes;
-    const fitsThread = this.#parts.memory?.thread?.reserveForWatches(bytes) ?? true;
-    return bytes <= 0 || (fitsThread && this.bytes <= BYTES_MAX);
-  }
-
-  #tooManyBytes(): Overloaded {
-    const mib = Math.ceil(this.bytes / 2 ** 20);
-    return new Overloaded(
-      'subscriptions',
-      `the watches of this replica have no room beyond their ${mib} MiB; end some, or let their queries return less`,
-    );
   }
 
   #obstacle(): Error | null {

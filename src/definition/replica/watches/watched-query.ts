@@ -1,7 +1,6 @@
-import { digestIn, type WatchRequest } from '../../../common/watches/protocol.ts';
-import type { ReadSet } from '../../tables/readers.ts';
-
-type Reads = Pick<ReadSet, 'memoryBytes' | 'release'>;
+import type { WatchRequest } from '../../../common/watches/protocol.ts';
+import { isOfStream } from '../../envelope.ts';
+import type { SharedRun } from './shared-run.ts';
 
 /** Receives the messages of watches, for one client or for the node's own process. */
 export interface WatchOutlet {
@@ -47,44 +46,35 @@ export class Watcher {
   }
 }
 
-/** One query and its input, whose runs all equal watches share. */
+/** One query with the input that its callers have sent. Its schema runs for each new result, because a default may be the date. */
 export class WatchedQuery {
   readonly key: string;
+  readonly isOfStream: boolean;
   readonly watchers = new Set<Watcher>();
-  /** The message of the latest result, or null before the first run. */
-  result: Uint8Array | null = null;
-  digest: string | null = null;
-  /** True unless `result` is the result on the applied state. */
+  /** The run that holds the latest result, or null before the first. */
+  run: SharedRun<WatchedQuery> | null = null;
+  /**
+   * The query takes over only a run with a higher number. Such a run follows its previous result and the linearizable reads of all its
+   * watchers, so no value goes back, and a first value is as fresh as that of a run of its own.
+   */
+  runsSeen = 0;
+  /** True unless the query has the result on the applied state. */
   isStale = true;
   /** True while the next run waits for an asynchronous schema. It then finds its input in `preparedCall`. */
   isPreparing = false;
   preparedCall: unknown = null;
-  #reads: Reads | null = null;
 
   constructor(key: string) {
     this.key = key;
+    this.isOfStream = isOfStream(key);
   }
 
-  get memoryBytes(): number {
-    return (this.result?.length ?? 0) + (this.#reads?.memoryBytes ?? 0);
+  get digest(): string | null {
+    return this.run?.digest ?? null;
   }
 
   get isAwaited(): boolean {
     for (const { hasCredit, isOwed } of this.watchers) if (hasCredit && !isOwed) return true;
     return false;
-  }
-
-  setResult(result: Uint8Array, reads: Reads): void {
-    this.release();
-    this.result = result;
-    this.digest = digestIn(result);
-    this.isStale = false;
-    this.#reads = reads;
-  }
-
-  release(): void {
-    this.#reads?.release();
-    this.#reads = null;
-    this.result = null;
   }
 }
