@@ -142,8 +142,8 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
    */
   readonly commandBytesMax?: number | undefined;
   /**
-   * The maximum weight of a command, query, row or value, which is an upper bound of its decoded size in bytes. Set it alike on all
-   * members. Default: a quarter of the smallest member's heap.
+   * The maximum weight of a command, query, row, value, list or answer, which is a generous estimate of its decoded size in bytes. Set it
+   * alike on all members. Default: a quarter of the smallest member's heap.
    */
   readonly requestWeightMax?: number | undefined;
   /**

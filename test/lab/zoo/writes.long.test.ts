@@ -54,6 +54,10 @@ workload: {${WORKLOAD}, outside: all, definition: {replicate: changeover}}`,
 duration: 6s
 cluster: {${CLUSTER}, limits: {request-weight: 80KiB}}
 workload: {${WORKLOAD}, definition: {replicate: writes}}`,
+  'heavy replays': `
+duration: 2s
+cluster: {${CLUSTER}, limits: {request-weight: 12KiB}}
+workload: {${WORKLOAD}, definition: {replicate: commands}}`,
   expiry: `
 duration: 4s
 cluster: {${CLUSTER}, sessions: {timeout: 1s}, options: {node: {sessionTimeStepMaxMs: 20}}}
@@ -74,6 +78,9 @@ const WRONG_DRAFT = /but the (draft had|model has)/;
 const UNRUN_CALL = /a call that its leader has not run/;
 const cases: Record<string, readonly [keyof typeof scenarios, RegExp, seeds?: number]> = {
   'writes-are-not-activated': ['alone', /the data has the mode `replicate: 'commands'`/],
+  'scan-sees-its-writes': ['tables', WRONG_DRAFT],
+  'replayed-list-is-weighed': ['heavy replays', /too-large.*but the model has/],
+  'caught-list-succeeds': ['heavy', WRONG_DRAFT, 16],
   'heavy-handler-keeps-its-writes': ['heavy', WRONG_DRAFT],
   'draft-is-copied-early': ['changeover', /but the (draft had|model has)|has not run/],
   'calls-follow-the-changeover': ['changeover', UNRUN_CALL],

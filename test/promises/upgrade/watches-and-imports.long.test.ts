@@ -1,5 +1,6 @@
 import { expect, it, type TestContext } from 'vitest';
 import { runProgram } from '../../../cli/program.ts';
+import { nextShared, nextVersioned } from '../../../src/definition/watches/shared-value.ts';
 import { previousRelease } from '../../../tools/releases.ts';
 import { testMachine } from '../../lab/cli/test-machine.ts';
 import { closedLater, current, directions, type Library, loadPrevious, releaseFolder } from '../libraries.ts';
@@ -51,6 +52,13 @@ async function historyOf(majority: Build, minority: Build): Promise<unknown[]> {
     await watchShelf();
     await importBooks(minority, 0, 520);
     await watchShelf();
+    // The two kinds of event stream mark their calls.
+    for (const { bound } of viewers) {
+      await using single = bound.shelf.watch(7);
+      await using ofEndpoint = bound.shelf.watch(7);
+      const { result, version } = (await ofEndpoint[nextVersioned]()).value;
+      history.push((await single[nextShared]()).value(), result(), version);
+    }
 
     // One build sets the timers, and the other fires most of the pages. The watches follow the leadership.
     for (const { id } of members) await start(id, 2);

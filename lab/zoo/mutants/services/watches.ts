@@ -22,6 +22,13 @@ export const watchesMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'watch-misses-a-scan',
+    description: 'A watched query does not record the range that it scans.',
+    file: 'src/definition/tables/ranges.js',
+    edits: [{ find: 'noteRead(store, range, { low, high }, limit);\n    const tree', plant: 'const tree' }],
+  },
+  {
+    ...common,
     name: 'watch-misses-an-index',
     description:
       'A watched query does not run again after a write to the range of an index that it has read.',

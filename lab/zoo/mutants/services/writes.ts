@@ -18,6 +18,27 @@ export const writesMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'scan-sees-its-writes',
+    description: 'A scan reads the tree that its loop changes.',
+    file: 'src/definition/tables/ranges.js',
+    edits: [{ find: 'store.treeOf(range.index).clone()', plant: 'store.treeOf(range.index)' }],
+  },
+  {
+    ...common,
+    name: 'replayed-list-is-weighed',
+    description: "The list of a replayed command depends on its member's weight limit.",
+    file: 'src/definition/tables/read-limits.js',
+    edits: [{ find: '(query !== null || journal !== null)', plant: 'true' }],
+  },
+  {
+    ...common,
+    name: 'caught-list-succeeds',
+    description: 'A handler succeeds if it catches the refusal of its list.',
+    file: 'src/definition/tables/read-limits.js',
+    edits: [{ find: 'context.writeFailure ??= new TooHeavy', plant: 'throw new TooHeavy' }],
+  },
+  {
+    ...common,
     name: 'heavy-handler-keeps-its-writes',
     description:
       'A handler fails because it exceeds the weight limit, but its earlier writes stay in the draft.',
