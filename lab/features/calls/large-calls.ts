@@ -60,7 +60,9 @@ export async function awaitLargeAnswer(caller: Caller): Promise<void> {
   const withinMs = scenario.expect.recoveryWithinMs;
   const endsAtMs = caller.nowMs + withinMs;
   const client = connect(clients.newClientNumber());
-  const query = { kind: 'read', key: '', paddingBytes: 17_000 } as const;
+  // Each byte of an answer weighs one and a half.
+  const paddingBytes = Math.min(17_000, Math.floor((scenario.cluster.limits.requestWeight ?? Infinity) / 2));
+  const query = { kind: 'read', key: '', paddingBytes } as const;
   const contract = { name: 'a large read', errors: readErrors };
   for (;;) {
     const ending = await caller.callClient(contract, () => client.read(query, { timeoutMs: ATTEMPT_MS }));

@@ -10,6 +10,8 @@ import { hasOperator, SimulatedLedger } from './simulated-ledger.ts';
 
 /** The shares of scenarios, in thousandths: of those with a deploy, and of the others. Half of the latter then get one. */
 const PER_MILLE = { withDeploy: 350, others: 40 };
+/** The share of the ledger's scenarios whose lists and answers can exceed a weight limit, and that limit. */
+const LIMITED = { perMille: 300, weight: '12KiB' };
 
 const definition = section({
   'keys-last': duration({ positive: true }).prefault('1s').describe('The option `idempotencyMs`.'),
@@ -119,7 +121,12 @@ function generate(random: SimulatedRandom, document: ScenarioDocument): Scenario
     'keys-last': pick(random, ['200ms', '1s', '2s']),
     'tree-entries': pick(random, [3, 3, 4, 8, 64]),
   };
-  return { ...deployed, workload: { ...deployed.workload, definition: settings } };
+  const limits = { ...Object(deployed.cluster.limits), 'request-weight': LIMITED.weight };
+  return {
+    ...deployed,
+    cluster: { ...deployed.cluster, ...(random.chance(LIMITED.perMille) && { limits }) },
+    workload: { ...deployed.workload, definition: settings },
+  };
 }
 
 function findConflicts({ written: { cluster, workload } }: PartialScenario): Contradiction[] {

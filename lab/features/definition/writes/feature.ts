@@ -3,8 +3,8 @@ import { pick } from '../../../generators/families.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 import type { Feature } from '../../contract.ts';
 
-/** The shares, in thousandths, of the ledger's scenarios in this mode, of those with a deploy that change to it, and of those with a weight limit. */
-const PER_MILLE = { writes: 500, changeover: 450, weightLimit: 300 };
+/** The shares, in thousandths, of the ledger's scenarios in this mode, of those with a deploy that change to it, and of those that get a weight limit here. */
+const PER_MILLE = { writes: 500, changeover: 450, weightLimit: 100 };
 /** Only the handlers that are drawn to exceed this weight do so. A migration's largest row weighs 67 KiB. */
 const WEIGHT_LIMIT = '80KiB';
 
