@@ -69,30 +69,33 @@ it('the code examples in doc comments run in sequence without errors', async () 
   expect(stdout).toBe('true\n');
 });
 
-it("importing kontiki loads neither the lab's dependencies, optional peer dependencies nor the applications", async () => {
+/** Returns the modules and the files of dependencies that a program loads by importing these entry points. */
+async function loadedBy(...names: string[]): Promise<string[]> {
   const program = `
-    import { createRequire } from 'node:module';
-    for (const names of [['kontiki', 'kontiki/storage', 'kontiki/transport'], ['kontiki/lab', 'kontiki/service', 'kontiki/opentelemetry']]) {
-      for (const name of names) await import(name);
-      console.log(JSON.stringify(Object.keys(createRequire(import.meta.url).cache)));
-    }`;
+    import { registerHooks } from 'node:module';
+    const urls = [];
+    registerHooks({ load: (url, context, next) => (urls.push(url), next(url, context)) });
+    for (const name of ${JSON.stringify(names)}) await import(name);
+    console.log(JSON.stringify(urls.filter((url) => url.startsWith('file:'))));`;
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], {
     cwd: root,
   });
   const dist = join(root, 'dist');
+  return JSON.parse(stdout).flatMap((url) =>
+    modulesIn(dist, relative(dist, fileURLToPath(url)).replaceAll('\\', '/')),
+  );
+}
+
+it("importing kontiki loads neither the lab's dependencies, optional peer dependencies nor the applications", async () => {
   const heavy =
-    /node_modules\/(zod|yaml|commander|pure-rand|fast-check|prom-client|@opentelemetry|croner|pino)\/|^src\/(service|coordination|sqlite)\//;
-  const [library, all] = stdout
-    .trim()
-    .split('\n')
-    .map((line) =>
-      JSON.parse(line).flatMap((file) => modulesIn(dist, relative(dist, file).replaceAll('\\', '/'))),
-    );
+    /node_modules\/(zod|yaml|commander|pure-rand|fast-check|prom-client|@opentelemetry|croner|pino)\/|^src\/(service|coordination|sqlite|adapters)\/|^(lab|cli)\//;
   const heavyIn = (names) => names.flatMap((name) => heavy.exec(name)?.slice(1).join('') ?? []);
+  const library = await loadedBy('kontiki', 'kontiki/storage', 'kontiki/transport');
   expect(library).toContain('src/node/raft-node.js');
   expect(heavyIn(library)).toEqual([]);
   // The other entry points do load such code, which shows that the check would have seen it in the library.
-  expect(heavyIn(all)).toEqual(expect.arrayContaining(['zod', '@opentelemetry', 'service']));
+  const others = await loadedBy('kontiki/lab', 'kontiki/service', 'kontiki/opentelemetry');
+  expect(heavyIn(others)).toEqual(expect.arrayContaining(['zod', '@opentelemetry', 'service', 'lab']));
 });
 
 it("no entry point loads the command line's table layout", async () => {
@@ -100,17 +103,7 @@ it("no entry point loads the command line's table layout", async () => {
   const names = Object.keys(exports).flatMap((path) =>
     path.endsWith('.json') ? [] : `kontiki${path.slice(1)}`,
   );
-  const program = `
-    import { createRequire } from 'node:module';
-    for (const name of ${JSON.stringify(names)}) await import(name);
-    console.log(JSON.stringify(Object.keys(createRequire(import.meta.url).cache)));`;
-  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], {
-    cwd: root,
-  });
-  const dist = join(root, 'dist');
-  const loaded = JSON.parse(stdout).flatMap((file) =>
-    modulesIn(dist, relative(dist, file).replaceAll('\\', '/')),
-  );
+  const loaded = await loadedBy(...names);
   expect(loaded).toContain('src/tooling/quantities.js');
   expect(loaded).not.toContain('src/tooling/table.js');
 });

@@ -300,13 +300,6 @@ describe('the bundle', () => {
     expect(new Set(files).size).toBeLessThan(45);
   });
 
-  it('gives `kontiki` nothing of the lab or the command line', () => {
-    const { files } = runRecordingLoads([write('entry.mjs', "import 'kontiki';")], cwd, dist);
-    const modules = files.flatMap((file) => modulesIn(dist, file));
-    expect(modules).toContain(RAFT_NODE);
-    expect(modules.filter((module) => /^(lab|cli|src.adapters)\//.test(module))).toEqual([]);
-  });
-
   it('has stack traces with the name of each function, and a comment above its line that names the source', () => {
     const program = `import { RaftNode } from 'kontiki';
       console.log(JSON.stringify(await RaftNode.open({}).catch((error) => error.stack)));`;

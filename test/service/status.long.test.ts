@@ -52,7 +52,7 @@ it('status covers every group, job and migration of a service, and its advice wo
   expect(await kontiki('status', '--service', '--group', 'sql')).toMatchObject({ code: 2 });
 
   const c = await member('c', { endpoints: all, waitUntilReady: false });
-  await expect.poll(status, PATIENTLY).toMatchObject({ notes: having('newcomer') });
+  await expect.poll(() => status(), PATIENTLY).toMatchObject({ notes: having('newcomer') });
   expect(await kontiki.ok('status')).toContain('If you have just removed it');
   await followAdvice('newcomer');
   await expectFilled(c);
