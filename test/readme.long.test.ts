@@ -98,7 +98,7 @@ it("importing kontiki loads neither the lab's dependencies, optional peer depend
   expect(heavyIn(others)).toEqual(expect.arrayContaining(['zod', '@opentelemetry', 'service', 'lab']));
 });
 
-it("no entry point loads the command line's table layout", async () => {
+it('no entry point loads the command line or its table layout', async () => {
   const { exports } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   const names = Object.keys(exports).flatMap((path) =>
     path.endsWith('.json') ? [] : `kontiki${path.slice(1)}`,
@@ -106,4 +106,5 @@ it("no entry point loads the command line's table layout", async () => {
   const loaded = await loadedBy(...names);
   expect(loaded).toContain('src/tooling/quantities.js');
   expect(loaded).not.toContain('src/tooling/table.js');
+  expect(loaded.filter((module) => module.startsWith('cli/'))).toEqual([]);
 });

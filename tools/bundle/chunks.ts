@@ -1,6 +1,6 @@
 // By itself, the bundler makes a chunk for every set of entry points and dynamic imports that share a module, which gives
 // hundreds of small files. Node.js pays for each file, so only the sets of modules that commonly load together divide the code.
-import { resolve } from 'node:path';
+import { resolve, sep } from 'node:path';
 import type { ChunkingContext, CodeSplittingGroup } from 'rolldown';
 
 /**
@@ -30,6 +30,8 @@ export function chunksByLoad(): CodeSplittingGroup {
     name(id, context) {
       // A program acts as soon as it is loaded, so it must share its file with no module that others import.
       if (context.getModuleInfo(id)?.importers.length === 0) return null;
+      // The lab uses these helpers too, and would load the command line with them.
+      if (id.startsWith(resolve('src/tooling') + sep)) return null;
       loads ??= Object.entries(LOADS).map(([name, roots]) => [name, importedBy(roots, context)]);
       const names = loads.filter(([, modules]) => modules.has(id)).map(([name]) => name);
       return names.join('-') || null;
