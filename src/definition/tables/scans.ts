@@ -12,7 +12,7 @@ interface ScanContext {
  */
 export class Scans {
   readonly #context: ScanContext;
-  #sources: WeakMap<Scan, Iterator<Encoded, undefined>> | null = null;
+  #sources: WeakMap<object, Iterator<Encoded, undefined>> | null = null;
 
   constructor(context: ScanContext) {
     this.#context = context;
@@ -30,7 +30,8 @@ export class Scans {
     this.#sources = null;
   }
 
-  step(scan: Scan): IteratorResult<unknown, undefined> {
+  /** The parameter is not typed as `Scan`, whose declaration would not compile with a `lib` before ES2025. */
+  step(scan: { readonly table: string }): IteratorResult<unknown, undefined> {
     // A restart would lose such a scan, and a watch would not know what its query has read.
     const rows = this.#sources?.get(scan);
     if (rows === undefined)
