@@ -20,7 +20,7 @@ it.each([1, 2, 3, 4])('fast and slow readers see exactly the log through random 
     const [writer, watcher] = [new VirtualClient(cluster, ids), new VirtualClient(cluster, ids)];
     const readers = [watcher.client, ...cluster.nodes].flatMap((source) =>
       filters.map((keys, filter) => {
-        const subscription = source.subscribe<Numbered>('numbers', { after: 0, keys });
+        const subscription = source.subscribe<Numbered>('numbers', { after: 0, ...(keys && { keys }) });
         const reader = { digits: digitsOf[filter] ?? '', seen: [] as number[], subscription };
         const pauseMs = pick([0, 150]);
         const consume = async (): Promise<void> => {
