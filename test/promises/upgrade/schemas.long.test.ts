@@ -1,3 +1,4 @@
+import type { RaftNode } from 'kontiki';
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { directions, type Library, loadBoth } from '../libraries.ts';
@@ -45,7 +46,7 @@ it.for(directions)(
         defineStateMachine({
           tables: { count: cell(0) },
           inputs,
-          commands: { add: (db) => db.count.set(db.count.get() + 1) },
+          commands: { add: (db, _ms: number) => db.count.set(db.count.get() + 1) },
           queries: {},
         });
       const slow = { add: z.number().refine((ms) => cluster.sleep(ms).then(() => true)) };
@@ -53,7 +54,7 @@ it.for(directions)(
         members.map(({ id }) => deploy(cluster, id, buildOf(id), counter(buildOf(id), slow))),
       );
       await lead(cluster, 'a');
-      const node = cluster.nodes.find(({ id }) => id === 'b');
+      const node = cluster.node('b') as RaftNode<unknown, unknown, unknown, unknown>;
       const calls = counter(follower).bind(node);
       const delays = Array.from({ length: 40 }, (_, at) => 5 * (at + 1));
       const counts = await Promise.all(delays.map((ms) => calls.add(ms, { forward: true })));
