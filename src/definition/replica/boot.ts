@@ -9,18 +9,23 @@ import { CommitAnnouncer } from './watches/commit-announcer.ts';
 import { Evaluator } from './writes/evaluator.ts';
 import { HandlerReports } from './writes/handler-reports.ts';
 import { MemberShares } from './writes/member-shares.ts';
-import { SlowHandlerNotices } from './writes/slow-handler-notices.ts';
+import type { SlowHandlerNotices } from './writes/slow-handler-notices.ts';
 
 /** A call needs two shares of handlers (`MemberShares`) to be committed and answered. This is an estimate, and is not fitted. */
 const MARGINS_PER_ELECTION_TIMEOUT = 3;
 
 /** Builds the components that a definition runs for one boot. */
-export function startBoot(defined: DefinedHooks, node: PluginNode, boot: PluginBoot): RunningPlugin {
+export function startBoot(
+  defined: DefinedHooks,
+  node: PluginNode,
+  boot: PluginBoot,
+  notices: SlowHandlerNotices,
+): RunningPlugin {
   const { core, clock, actions } = boot;
   const replayed = loggingCalls(boot.stamps ?? core);
   const { stage, services } = defined.evaluation
-    ? startHandlers(defined.evaluation, node, boot, replayed)
-    : { stage: replayed, services: [] };
+    ? startHandlers(defined.evaluation, node, boot, { replayed, notices })
+    : { stage: replayed, services: [notices] };
   const announcer = new CommitAnnouncer(core.state, clock, actions.input);
   return {
     stage,
@@ -34,12 +39,11 @@ function startHandlers(
   hooks: EvaluationHooks,
   node: PluginNode,
   boot: PluginBoot,
-  replayed: Appender,
+  { replayed, notices }: { readonly replayed: Appender; readonly notices: SlowHandlerNotices },
 ): RunningPlugin & { stage: Appender } {
   const { core, agreement } = boot;
   const { instruments, timed, queue } = node;
   const { state } = core;
-  const notices = new SlowHandlerNotices(boot);
   const reports = new HandlerReports({ instruments, timed, notices }, boot);
   const evaluator = new Evaluator(hooks, node, { ...boot, reports, replayed });
   const shares = new MemberShares({ evaluator, agreement, queue }, boot);

@@ -17,11 +17,16 @@ interface History {
  */
 const RECURRENCE_MS = 60_000;
 
-/** Returns a function that runs a query of a definition, for a read or a watch, and reports it if it is slow. */
+/**
+ * Returns a function that runs a query of a definition, for a read or a watch, and reports it if it is slow.
+ *
+ * @param onBlocked - Called after a run that could cost a leader its term. A client repeats such a query on each new leader.
+ */
 export function reportingSlowQueries<Query, Answer>(
   stateMachine: { query(query: Query, context?: QueryContext): Answer },
   { plan, database }: DefinedHooks,
   node: () => Pick<PluginNode, 'clock' | 'settings' | 'emit'>,
+  onBlocked: (forMs: number) => void,
 ): (query: Query, context?: QueryContext) => Answer {
   const histories = new Map<string, History>();
 
@@ -42,7 +47,9 @@ export function reportingSlowQueries<Query, Answer>(
   const onRun = (handler: string, forMs: number, rowsRead: number): void => {
     const history = histories.get(handler) ?? { quickRowsMax: -1, slowAt: -Infinity, reportedAt: -Infinity };
     histories.set(handler, history);
-    const slowMs = slowHandlerMs(node().settings.raft);
+    const { raft } = node().settings;
+    const slowMs = slowHandlerMs(raft);
+    if (forMs > raft.electionTimeoutMinMs) onBlocked(forMs);
     if (forMs > slowMs) onSlow(handler, history, forMs, rowsRead);
     else if (forMs < slowMs / 2) history.quickRowsMax = Math.max(history.quickRowsMax, rowsRead);
   };

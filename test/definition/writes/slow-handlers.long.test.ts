@@ -37,6 +37,32 @@ it('a timer of 1.1 s completes on five members', () =>
     expect(await bind(cluster.leader).total()).toBe(1);
   }));
 
+it.each(['writes', 'commands'])(
+  "with '%s', a query of 1.5 s deposes each leader at most once",
+  (replicate) => {
+    const define = (spend) =>
+      defineStateMachine({
+        replicate,
+        tables: { total: cell(0) },
+        commands: {},
+        queries: { slow: () => spend(1500) ?? 1 },
+      });
+    return withBusyCluster({ define }, async (cluster, bind) => {
+      eventsOf(cluster, 'handler-slow');
+      const terms = new Set();
+      for (let run = 0; run < 10; run += 1) {
+        await cluster.until(() => cluster.nodes.some((node) => node.status().role === 'leader'));
+        terms.add(cluster.leader.status().term);
+        await bind(cluster.leader)
+          .slow()
+          .catch(() => {});
+        await cluster.sleep(3000);
+      }
+      expect(terms.size).toBeLessThanOrEqual(1 + cluster.nodes.length);
+    });
+  },
+);
+
 it("a follower at a round trip of 20 ms gets most of the leader's time, in call order", () =>
   withBusyCluster({ define, latencyMs: 10 }, async (cluster, bind) => {
     await bind(cluster.follower).work(0);

@@ -12,7 +12,7 @@ const NOTICES_MS = 60_000;
 const NO_TRIAL = 0;
 
 /**
- * Asks the followers for patience after a handler has blocked this replica for long (see `TrialNotices`). A handler that
+ * Asks the followers for patience after a handler or a query has blocked this replica for long (see `TrialNotices`). A handler that
  * costs its leader the term is lost, so its timer or its retry would depose every successor too.
  */
 export class SlowHandlerNotices implements BootService {
