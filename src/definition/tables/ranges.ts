@@ -31,9 +31,10 @@ export function list(store: Store, range: AnyRange): unknown[] {
   const limit = limitOf(store, range);
   const { low, high } = boundsOf(store, range);
   noteRead(store, range, { low, high }, limit);
-  const found = store.newList();
+  const tree = store.treeOf(range.index);
+  const found = store.newList({ tree, low, high, isReversed: range.reverse, limit });
   const { rows } = found;
-  for (const row of store.treeOf(range.index).values(low, high, range.reverse)) {
+  for (const row of tree.values(low, high, range.reverse)) {
     if (rows.length === limit) break;
     found.push(row);
   }
@@ -78,10 +79,11 @@ export function page(
   const { low, high } = cursor === null ? whole : after(whole, cursors.decode(order, cursor), reverse);
   // The row after the page decides whether there is a cursor.
   noteRead(store, range, { low, high }, limit + 1);
-  const found = store.newList();
+  const tree = store.treeOf(index);
+  const found = store.newList({ tree, low, high, isReversed: reverse, limit });
   const { rows } = found;
   let lastKey = '';
-  for (const [key, row] of store.treeOf(index).entries(low, high, reverse)) {
+  for (const [key, row] of tree.entries(low, high, reverse)) {
     if (rows.length === limit) return { rows, cursor: cursors.encode(order, lastKey) };
     found.push(row);
     lastKey = key;

@@ -7,6 +7,7 @@ import { copyData, copyWatching } from '../data.ts';
 import type { CursorSources } from './cursor-sources.ts';
 import { TooHeavy } from './row-limits.ts';
 import { decodeRow, hasSlices } from './row-reader.ts';
+import { estimateRest, type ListedRange } from './row-sample.ts';
 import type { Encoded } from './row-writer.ts';
 
 /** The parts of `Shared` that the limit uses. */
@@ -18,17 +19,22 @@ export interface ReadContext {
   query: { failure: Error | null; readonly sources: CursorSources | null } | null;
 }
 
+/** A list that reaches this length estimates the weight of its other rows. */
+const SAMPLED_AFTER_ROWS = 1024;
+
 /** Decodes the rows of one `list` or `page`. */
 export class RowList {
   readonly rows: unknown[] = [];
   readonly #table: string;
+  readonly #range: ListedRange;
   readonly #context: ReadContext;
   readonly #scale: ListScale | null;
 
-  constructor(table: string, context: ReadContext) {
+  constructor(table: string, range: ListedRange, context: ReadContext) {
     const { weights, query, journal } = context;
     const isLimited = weights !== null && (query !== null || journal !== null);
     this.#table = table;
+    this.#range = range;
     this.#context = context;
     this.#scale = isLimited ? new ListScale(weights) : null;
   }
@@ -38,12 +44,22 @@ export class RowList {
     const row = decodeRow(encoded);
     this.rows.push(row);
     this.#context.query?.sources?.rows.push(encoded);
-    if (this.#scale?.takes(row, encoded.length, hasSlices(encoded)) === false) this.#fail(this.#scale);
+    const scale = this.#scale;
+    if (scale === null) return;
+    if (!scale.takes(row, encoded.length, hasSlices(encoded)))
+      this.#fail(
+        scale,
+        scale.weight,
+        `the first ${this.rows.length} rows of a list of ${this.#table} already weigh`,
+      );
+    if (this.rows.length !== SAMPLED_AFTER_ROWS) return;
+    const max = scale.limit.maxOf('query');
+    const weight = scale.weight + estimateRest(this.#range, this.rows.length, max);
+    if (weight > max) this.#fail(scale, weight, `the rows of a list of ${this.#table} would weigh at least`);
   }
 
-  #fail({ limit, weight }: ListScale): never {
+  #fail({ limit }: ListScale, weight: number, subject: string): never {
     const [table, context] = [this.#table, this.#context];
-    const subject = `the first ${this.rows.length} rows of a list of ${table} already weigh`;
     const remedy = `Loop over db.${table}.scan(range), which holds one row at a time, or read fewer rows with page()`;
     if (context.query !== null) {
       context.query.failure ??= limit.errorOf('query', weight, subject, remedy);

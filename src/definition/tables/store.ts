@@ -19,6 +19,7 @@ import { type ReadContext, RowList } from './read-limits.ts';
 import { Readers, type ReadLog } from './readers.ts';
 import { checkRowWeight } from './row-limits.ts';
 import { decodeRow } from './row-reader.ts';
+import type { ListedRange } from './row-sample.ts';
 import { type Encoded, encodeRow, hashOf, ROW_BYTES_MAX } from './row-writer.ts';
 import { KEY_BYTES_MAX, sortKey } from './sort-key.ts';
 import { Tree } from './tree.ts';
@@ -175,8 +176,8 @@ export class Store {
     return row === undefined ? undefined : decodeRow(row);
   }
 
-  newList(): RowList {
-    return new RowList(this.name, this.#shared);
+  newList(range: ListedRange): RowList {
+    return new RowList(this.name, range, this.#shared);
   }
 
   get isWatchedQueryRunning(): boolean {

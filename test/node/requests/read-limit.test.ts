@@ -138,6 +138,48 @@ describe.each(['writes', 'commands'] as const)("with '%s', a query", (replicate)
     }));
 });
 
+describe('a list of thousands of rows', () => {
+  /** A row without parts weighs about 100 bytes, so these take a fifth of the limit. */
+  const LENGTH = 4000;
+  const definition = defineStateMachine({
+    tables: { rows: table((row) => row.id) },
+    commands: {
+      put(db, [from, to, step, size]) {
+        for (let id = from; id < to; id += step) db.rows.put(size ? { id, parts: parts(size) } : { id });
+      },
+    },
+    queries: { count, page: (db, range) => db.rows.page(range).rows.length },
+  });
+  const withList = (heavy: number[], script) =>
+    play(
+      () => definition.create(),
+      async ({ client }) => {
+        const api = definition.bind(client);
+        for (let from = 0; from < LENGTH; from += 1000) await api.put([from, from + 1000, 1, 0]);
+        await api.put(heavy);
+        await script(api);
+      },
+      { requestWeightMax: 20 * LIMIT },
+    );
+
+  it('is refused by a sample, before its rows are decoded, and only for the rows that it would hold', () =>
+    withList([1500, 3000, 1, 20], async (api) => {
+      const early = { ...TOO_LARGE, message: expect.stringContaining('would weigh at least') };
+      await expect(api.count({})).rejects.toMatchObject(early);
+      await expect(api.page({ limit: LENGTH, reverse: true })).rejects.toMatchObject(early);
+      expect(await api.count({ limit: 1500 })).toBe(1500);
+      expect(await api.count({ to: 1500, reverse: true })).toBe(1500);
+      expect(await api.count({ reverse: true, limit: 1400 })).toBe(1400);
+    }));
+
+  it.each([
+    ['a few are huge', [1024, LENGTH, 1000, 5000]],
+    ['every second is heavy', [0, LENGTH, 2, 6]],
+  ])('is not refused within the limit if %s', (_, heavy) =>
+    withList(heavy, async (api) => expect(await api.count({})).toBe(LENGTH)),
+  );
+});
+
 describe('a handler that only the leader runs', () => {
   it('fails if it lists too much, even if it catches the error, and keeps its idempotency key', () =>
     withRows('writes', async ({ api }) => {

@@ -25,7 +25,12 @@ export const watchesMutants: readonly Mutant[] = [
     name: 'watch-misses-a-scan',
     description: 'A watched query does not record the range that it scans.',
     file: 'src/definition/tables/ranges.js',
-    edits: [{ find: 'noteRead(store, range, { low, high }, limit);\n    const tree', plant: 'const tree' }],
+    edits: [
+      {
+        find: 'noteRead(store, range, { low, high }, limit);\n    const tree = store.treeOf(range.index).',
+        plant: 'const tree = store.treeOf(range.index).',
+      },
+    ],
   },
   {
     ...common,
