@@ -115,7 +115,10 @@ function ownCertificate(secureContext: SecureContext): X509Certificate {
   const socket = new TLSSocket(null as unknown as Socket, { secureContext });
   const certificate = socket.getX509Certificate();
   socket.destroy();
+  if (certificate !== undefined) return certificate;
   // OpenSSL accepts a key of another algorithm than the certificate's, and then presents no certificate.
-  if (certificate === undefined) throw new Error(KEY_MISMATCH);
-  return certificate;
+  if (process.versions.bun === undefined) throw new Error(KEY_MISMATCH);
+  throw new Error(
+    'Bun cannot read the certificate of a TLS context; use a secret instead, or run on Node.js',
+  );
 }
