@@ -158,6 +158,17 @@ groups:
           summary: The {{ $labels.role }} certificate of replica {{ $labels.replica }} expires soon or has expired.
           description: No connection can be made with an expired certificate. Renew it, as in docs/guide/tls.md.
 
+      - alert: KontikiPlainAccepted
+        expr: max without (group) (transport_plain_accepted) == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: Replica {{ $labels.replica }} still accepts connections without credentials.
+          description: >-
+            Every host that reaches its port can act as a member. Finish the rounds in docs/guide/secret.md, which
+            end by removing KONTIKI_PLAIN.
+
   - name: kontiki-service
     rules:
       - alert: KontikiClusterDown

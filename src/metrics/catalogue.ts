@@ -565,6 +565,11 @@ export const metricCatalogue = {
     unit: 'bytes',
     help: 'Bytes waiting to be sent, summed over all peers.',
   },
+  transport_plain_accepted: {
+    kind: 'gauge',
+    unit: 'count',
+    help: '1 while a member with credentials also accepts connections without them, because of KONTIKI_PLAIN or the option plain.',
+  },
   transport_certificate_expiry_timestamp_seconds: {
     kind: 'gauge',
     unit: 'seconds',

@@ -201,8 +201,28 @@ it('KontikiCertificateExpiring fires 14 days before the certificate expires', as
   }
 });
 
+it.each([
+  ['dialled', 1],
+  ['accepted', 1],
+  ['refused', 0],
+] as const)('KontikiPlainAccepted fires only in a round: %s', async (plain, count) => {
+  const served = new ServedCluster();
+  try {
+    const { node } = await served.openAlone('n1', { tls: { ...certificateOf('n1'), plain } });
+    const scrape = { atS: 0, series: await seriesOf([node]) };
+    expect(evaluate(ruleOf('KontikiPlainAccepted').expr, [scrape])).toHaveLength(count);
+  } finally {
+    await served.close();
+  }
+});
+
 it('every alert on replicas is tested', () => {
-  const tested = [...Object.keys(causes), 'KontikiSqlRoomLow', 'KontikiCertificateExpiring'];
+  const tested = [
+    ...Object.keys(causes),
+    'KontikiSqlRoomLow',
+    'KontikiCertificateExpiring',
+    'KontikiPlainAccepted',
+  ];
   // promtool.long.test.ts tests this one, because `evaluate` lacks its functions.
   tested.push('KontikiHandlerFailing');
   expect(tested.sort()).toEqual(rules.map(({ alert }) => alert).sort());

@@ -71,6 +71,12 @@ const cases: Case[] = [
     [1],
   ],
   [
+    'KontikiPlainAccepted',
+    { 'transport_plain_accepted{group="a"}': '0 1x62 0', 'transport_plain_accepted{group="b"}': '0 1x62 0' },
+    [61],
+    [0, 60, 64],
+  ],
+  [
     'KontikiClusterDown',
     {
       'raft_running{job="shop",replica="n1"}': '1 stale',

@@ -237,11 +237,13 @@ it.each([
 );
 
 it.each(['dialled', 'accepted', undefined])(
-  '`status` names a member only while it is in a round: %s',
+  '`status` and a metric show a member only while it is in a round: %s',
   async (plain) => {
-    const { endpoints } = await member({ secret: SECRET, plain });
+    const { endpoints, metrics } = await member({ secret: SECRET, plain });
     const { code, out } = await kontiki({ KONTIKI_ENDPOINTS: endpoints, KONTIKI_SECRET: SECRET }, 'status');
     expect([code, /local is in the round '(\w+)'/.exec(out)?.[1]]).toEqual([0, plain]);
+    const [node] = await metrics.nodes();
+    expect(node.metrics().transport_plain_accepted).toBe(plain === undefined ? 0 : 1);
   },
 );
 
