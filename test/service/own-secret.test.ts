@@ -64,9 +64,9 @@ describe('a standalone member', () => {
       expect(await kontiki(variables, 'status')).toMatchObject({ code: 0 });
   });
 
-  it.each(['secret', 'insecure', 'listen'] as const)('makes no secret if it has `%s`', async (name) => {
+  it.each(['secret', 'insecure'] as const)('makes no secret if it has `%s`', async (name) => {
     const { directory, file, start } = standalone();
-    const values = { secret: SECRET, insecure: true, listen: (await endpointsOf('a'))[0].slice(2) };
+    const values = { secret: SECRET, insecure: true };
     const { address } = await start({ [name]: values[name] });
     await leaderAt(address, name === 'secret' ? SECRET : undefined);
     expect(statSync(file, { throwIfNoEntry: false })).toBeUndefined();
@@ -96,6 +96,12 @@ describe('a temporary member', () => {
     const { kv } = await started({ temporary: true, thread: 'main', node: { raft } });
     await kv.put('key', 'value');
     expect((await kv.get('key'))?.value).toBe('value');
+  });
+
+  it('refuses callers on a fixed port', async () => {
+    const listen = (await endpointsOf('a'))[0].slice(2);
+    await started({ temporary: true, thread: 'main', listen });
+    await expect(leaderAt(listen)).rejects.toMatchObject({ reason: 'not-trusted' });
   });
 
   it('opens a port if it has a secret or is insecure', async () => {
