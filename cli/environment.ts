@@ -2,6 +2,7 @@ import { statSync } from 'node:fs';
 import type { Readable } from 'node:stream';
 import type { ClientOptions } from '../src/client/index.ts';
 import { NotUtf8 } from '../src/platform/bytes/utf8-text.ts';
+import { hideCredentials } from '../src/platform/hidden-credentials.ts';
 import { printableBlock } from '../src/platform/printable.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 
@@ -133,7 +134,7 @@ export function refuse(
   verb = 'run',
 ): ExitCode {
   env.printError(
-    `${problems.map((problem) => printableBlock(problem)).join('\n')}\nNothing was ${verb}. See \`kontiki ${command} --help\` for usage.\n`,
+    `${problems.map((problem) => printableBlock(hideCredentials(problem))).join('\n')}\nNothing was ${verb}. See \`kontiki ${command} --help\` for usage.\n`,
   );
   return exitCode.badInput;
 }

@@ -1,3 +1,4 @@
+import { isSecretVariable } from '../src/platform/hidden-credentials.ts';
 import { exitCode } from './exit-code.ts';
 import { nodeEnvironment } from './node-environment.ts';
 import { runProgram } from './program.ts';
@@ -22,7 +23,7 @@ export async function runInProcess(): Promise<void> {
       process.argv.slice(2),
       nodeEnvironment(),
       async () => (await import('../lab/runner/run-scenario.ts')).runScenario,
-      async () => (await import('../lab/support/short-runs.ts')).tuneV8ForShortRuns(),
+      prepareForLab,
     );
   } catch (error) {
     // Catch and print any unexpected error. If it went uncaught, Node would exit with code 1, which `kontiki`
@@ -33,4 +34,10 @@ export async function runInProcess(): Promise<void> {
   // After Ctrl-C, exit explicitly: the interrupted run may still have work on the event loop, which would keep
   // the process alive.
   if (process.exitCode === exitCode.interrupted) process.exit();
+}
+
+async function prepareForLab(): Promise<void> {
+  // The lab never calls a real cluster, and its child processes would inherit the secret.
+  for (const name of Object.keys(process.env).filter(isSecretVariable)) delete process.env[name];
+  (await import('../lab/support/short-runs.ts')).tuneV8ForShortRuns();
 }

@@ -1,4 +1,5 @@
 import { keepNames, recognizeAcrossCopies } from '../platform/copies.ts';
+import { hideCredentials } from '../platform/hidden-credentials.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import type { TransferRefusal } from '../raft/election/leadership-transfer.ts';
 import type { MemberId, NodeId } from '../raft/identity.ts';
@@ -315,8 +316,9 @@ export class InvalidOptions extends KontikiError {
   readonly outcomeKnown = true;
   readonly problems: readonly string[];
   constructor(problems: readonly string[]) {
-    super(`invalid options:\n${problems.map((problem) => `  - ${problem}`).join('\n')}`);
-    this.problems = problems;
+    const shown = problems.map(hideCredentials);
+    super(`invalid options:\n${shown.map((problem) => `  - ${problem}`).join('\n')}`);
+    this.problems = shown;
   }
 }
 

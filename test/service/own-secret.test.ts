@@ -73,6 +73,24 @@ describe('a standalone member', () => {
     expect(readFileSync(join(directory, 'connection.json'), 'utf8')).not.toContain('secret');
   });
 
+  it('has its secret on a fixed port too', async () => {
+    const { file, start, kontiki } = standalone();
+    const listen = (await endpointsOf('a'))[0].slice(2);
+    await start({ listen });
+    await expect(leaderAt(listen)).rejects.toMatchObject({ reason: 'not-trusted' });
+    await leaderAt(listen, readFileSync(file, 'utf8'));
+    expect(await kontiki({}, 'status')).toMatchObject({ code: 0 });
+  });
+
+  it("starts, and is found by the command line, beside an application's own KONTIKI_SECRET_ARN", async () => {
+    const { start, kontiki } = standalone();
+    const KONTIKI_SECRET_ARN = 'arn:aws:secretsmanager:eu-west-1:1:secret:shop';
+    vi.stubEnv('KONTIKI_SECRET_ARN', KONTIKI_SECRET_ARN);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    await expect(leaderAt((await start()).address)).rejects.toMatchObject({ reason: 'not-trusted' });
+    expect(await kontiki({ KONTIKI_SECRET_ARN }, 'status')).toMatchObject({ code: 0 });
+  });
+
   it('names its directory if it cannot write the secret', async () => {
     const { directory, start } = standalone();
     writeFileSync(join(directory, 'standalone'), '');

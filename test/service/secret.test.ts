@@ -41,6 +41,7 @@ it('`kontiki secret` prints only a new secret', async () => {
 });
 
 describe('the settings', () => {
+  const inCluster = { id: 'a', endpoints: 'a=127.0.0.1:1', directory: '/nowhere' };
   const secretsOf = (variables: Record<string, string>, options = {}): string[] =>
     secretsIn(memberSettings(options, variables).secret ?? []);
 
@@ -101,14 +102,22 @@ describe('the settings', () => {
   });
 
   it('advise KONTIKI_SECRET_FILE for a misnamed variable with a path', () => {
-    expect(() => secretsOf({ KONTIKI_SECRET_PATH: 'a' })).toThrow('did you mean KONTIKI_SECRET_FILE?');
+    expect(() => secretsOf({ KONTIKI_SECRET_PATH: 'a' }, inCluster)).toThrow(
+      'did you mean KONTIKI_SECRET_FILE?',
+    );
   });
 
   it('refuse a misnamed variable unless the instance has a secret', () => {
-    expect(() => secretsOf({ KONTIKI_CLUSTER_SECRET: SECRET })).toThrow('did you mean KONTIKI_SECRET?');
+    for (const options of [inCluster, { insecure: true }])
+      expect(() => secretsOf({ KONTIKI_CLUSTER_SECRET: SECRET }, options)).toThrow(
+        'did you mean KONTIKI_SECRET?',
+      );
     const logger = { info() {}, warn() {}, error() {} };
     expect(
-      secretsOf({ KONTIKI_CLUSTER_SECRET: SECRET, KONTIKI_SECRET_FILE: fileWith(SECRET) }, { logger }),
+      secretsOf(
+        { KONTIKI_CLUSTER_SECRET: SECRET, KONTIKI_SECRET_FILE: fileWith(SECRET) },
+        { ...inCluster, logger },
+      ),
     ).toEqual([SECRET]);
   });
 

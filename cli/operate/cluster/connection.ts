@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { ConnectOptions, TlsOptions } from '../../../src/client/index.ts';
+import { hideCredentials, isSecretVariable } from '../../../src/platform/hidden-credentials.ts';
 import { printable } from '../../../src/platform/printable.ts';
 import {
   type CertificateFile,
@@ -10,7 +11,7 @@ import {
 import { dataDirectory } from '../../../src/service/inputs/data-directory.ts';
 import { correctionOf, doubtAboutHost, parseEndpoints } from '../../../src/service/inputs/endpoints.ts';
 import { existingPath, expandPath } from '../../../src/service/inputs/paths.ts';
-import { type Found, SettingsReader } from '../../../src/service/inputs/reader.ts';
+import { type Found, joinedVariables, SettingsReader } from '../../../src/service/inputs/reader.ts';
 import { runningStandalone } from '../../../src/service/inputs/running-standalone.ts';
 import { findSecret } from '../../../src/service/inputs/secret-setting.ts';
 import { standaloneFileIn } from '../../../src/service/inputs/standalone-file.ts';
@@ -108,6 +109,9 @@ export async function resolveConnection(
   findsStandalone = false,
 ): Promise<ResolvedConnection> {
   const reader = new SettingsReader<Setting | 'certs' | 'secret'>(args, env.variables, '--');
+  const joined = joinedVariables(env.variables);
+  problems.push(...joined);
+  if (joined.length > 0) return { members: [] };
   const given = (name: Setting | 'certs'): Found | undefined => {
     // The pin has no variable, because it guards against stale variables.
     if (name === 'clusterId')
@@ -189,7 +193,7 @@ async function standaloneSettings(
   const { variables } = env;
   const reader = new SettingsReader<Setting | 'directory'>(args, variables);
   const named = args.endpoints ?? args.config ?? variables.KONTIKI_ENDPOINTS ?? variables.KONTIKI_CONFIG;
-  if (named !== undefined || reader.misspellings.length > 0) return {};
+  if (named !== undefined || reader.misnamed.some(({ meant }) => !isSecretVariable(meant))) return {};
   const { path } = dataDirectory(reader.read('directory'), variables);
   const connection = await runningStandalone(path);
   if (connection === null) {
@@ -237,7 +241,7 @@ function checkEndpoints(found: Found | undefined, env: CliEnvironment, problems:
 }
 
 function warn(warnings: readonly string[], env: CliEnvironment): void {
-  for (const warning of warnings) env.printError(`Warning: ${warning}\n`);
+  for (const warning of warnings) env.printError(`Warning: ${hideCredentials(warning)}\n`);
 }
 
 function pemProblems(name: string, found: Found | undefined): string[] {

@@ -1,4 +1,5 @@
 import { InvalidOptions, KontikiError } from '../../../src/common/errors.ts';
+import { hideCredentials } from '../../../src/platform/hidden-credentials.ts';
 import { FileRefused } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { withoutSecrets } from '../../secrets.ts';
@@ -90,7 +91,7 @@ export function failureOf(error: unknown, command: string, group?: string): Fail
     return {
       code: 'KONTIKI_INVALID_INPUT',
       reason: null,
-      message: withoutSecrets(problems.join('; ')),
+      message: withoutSecrets(hideCredentials(problems.join('; '))),
       advice: `Nothing was changed. See \`kontiki ${command} --help\` for usage.`,
       exitCode: exitCode.badInput,
     };

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { SettingsReader } from '../../../src/service/inputs/reader.ts';
+import { joinedVariables, SettingsReader } from '../../../src/service/inputs/reader.ts';
 import type { NewCluster, NewMember } from '../../../src/storage/index.ts';
 import { table } from '../../../src/tooling/table.ts';
 import type { CliEnvironment } from '../../environment.ts';
@@ -23,7 +23,9 @@ export function newMembersOf(
   if (given !== undefined) return parseMembers(given, problems);
   const reader = new SettingsReader<'endpoints'>({}, isService ? env.variables : {});
   const endpoints = reader.find('endpoints');
-  problems.push(...reader.problems);
+  const joined = joinedVariables({ KONTIKI_ENDPOINTS: endpoints?.literal });
+  problems.push(...joined, ...reader.problems);
+  if (joined.length > 0) return [];
   if (endpoints) return parseMembers([endpoints.value], problems, endpoints.source);
   problems.push(
     `required option '--member <id=host:port>' not specified${isService ? ', and KONTIKI_ENDPOINTS is not set' : ''}`,

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { fileURLToPath, pathToFileURL } from 'node:url';
+import { isSecretVariable } from '../hidden-credentials.ts';
 import { encodeMessage, MessageReader } from '../message-stream.ts';
 import type { Child, ChildExit, ChildOwner, Program, Spawn } from '../processes.ts';
 import { messageOf } from '../thrown-value.ts';
@@ -86,7 +87,7 @@ function startProcess(
       stdio: [input, 'ignore', 'inherit', 'overlapped', 'overlapped', 'overlapped'],
       env: {
         NODE_COMPILE_CACHE: compileCacheFolder(),
-        ...variables,
+        ...Object.fromEntries(Object.entries(variables).filter(([name]) => !isSecretVariable(name))),
         [TEMPORARY_DIRECTORY]: directory,
       },
       windowsHide: true,

@@ -96,6 +96,15 @@ describe('the validation of a secret', () => {
       expect(create({ secret: SECRET, insecure: true, plain })).not.toThrow();
     expect(create({ secret: SECRET, insecure: false })).not.toThrow();
   });
+
+  it('refuses `insecure` beside certificates, except in a round', () => {
+    const tls = certificateOf('n1');
+    for (const given of [tls, () => tls, { ...tls, plain: 'refused' }])
+      expect(create({ tls: given, insecure: true })).toThrow('insecure: the member has certificates');
+    for (const plain of ['dialled', 'accepted'])
+      expect(create({ tls: () => ({ ...tls, plain }), insecure: true })).not.toThrow();
+    expect(create({ tls, insecure: false })).not.toThrow();
+  });
 });
 
 describe("a member's connection", () => {

@@ -68,6 +68,15 @@ it('the children need no temporary folder, ignore a preload, and keep their file
     expect(files.map((name) => statSync(join(directory, name)).mode & 7)).toEqual([0, 0, 0, 0]);
 });
 
+it('the children inherit all variables but those of the secret', async () => {
+  const variables = { KONTIKI_SECRET: 'one', KONTIKI_CLUSTER_SECRET: 'two', DRIVER_SETTING: 'three' };
+  for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
+  const inherited = `() => ${JSON.stringify(Object.keys(variables))}.map((name) => process.env[name]).join()`;
+  const db = (await sqlCluster({ migrations, driver: driverWith({ inherited }) })).client(0, patient);
+  await db.execute('INSERT INTO t VALUES (1, inherited())');
+  expect(await valuesOf(db, 'SELECT v, inherited() FROM t')).toEqual([[',,three', ',,three']]);
+});
+
 it('calls fail while no process can start, and work again afterwards', async () => {
   const { client, first } = await sqlCluster({
     migrations,
