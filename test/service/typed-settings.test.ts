@@ -222,3 +222,9 @@ it.each(['shop#2', 'My Shop (old)', 'data~', 'a=b', '100%', 'price$'])(
     expect(read({ ...CLUSTER, KONTIKI_DIRECTORY: directory })).toMatchObject({ directory, warnings: [] });
   },
 );
+
+it.each(['routes/$Id/data', `a\${b}`, 'Jobs$Main'])('the directory %s is accepted only from code', (name) => {
+  const directory = join(HOME, name);
+  expect(read({}, { directory })).toMatchObject({ directory, warnings: [] });
+  expect(() => read({ KONTIKI_DIRECTORY: directory })).toThrow('has a placeholder');
+});

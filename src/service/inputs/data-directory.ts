@@ -33,7 +33,8 @@ export function dataDirectory({ value, literal, source }: Found, variables: Vari
   if (quote !== undefined) return { path, problem: quote };
   if (/^([~$%{=`"']|file:|\w{2,}:\/\/)|"$/i.test(expanded))
     return { path, problem: `${setting} would be the folder ${path}; write a plain absolute path` };
-  if (/\$[{(A-Z]|%[A-Z_]+%|\{\{/.test(expanded))
+  // A program may build its path from folders that it has not named, such as a route `$Id`.
+  if (source !== 'directory' && /\$[{(A-Z]|%[A-Z_]+%|\{\{/.test(expanded))
     return { path, problem: `${setting} has a placeholder that nothing has replaced; write its value` };
   return { path };
 }
