@@ -3,7 +3,7 @@
 // stand-ins that have the same content in fields.
 import type { KeyObject } from 'node:crypto';
 import { type InspectOptions, inspect, types } from 'node:util';
-import { hiddenInValue } from '../../src/common/codec/hidden-data.ts';
+import { hiddenInValue, privateFieldOf } from '../../src/common/codec/hidden-data.ts';
 import { classesOf, nameOf } from '../../src/common/codec/instance-kind.ts';
 import { isError } from '../../src/platform/thrown-value.ts';
 import { privateFieldsOfEach } from './hidden-state.ts';
@@ -11,7 +11,7 @@ import { privateFieldsOfEach } from './hidden-state.ts';
 /** Like `inspect`, but it also shows the content that is in no field. See `RevealOptions` for `readsPrivate`. */
 export function inspectContent(value: unknown, options: InspectOptions, readsPrivate = false): string {
   const text = inspect(value, options);
-  if (!MAY_HIDE_CONTENT.test(text)) return text;
+  if (!MAY_HIDE_CONTENT.test(text) && !(readsPrivate && hasPrivateFieldWithin(value))) return text;
   const shown = revealed(value, { depth: options.depth ?? 2, readsPrivate }).value;
   return shown === value ? text : inspect(shown, options);
 }
@@ -26,6 +26,31 @@ const UNREADABLE = '<unreadable>';
 
 /** Matches the text of an instance or of a getter. Most values have neither, and need no second reading. */
 const MAY_HIDE_CONTENT = /[^\s:,>)[{](?<!null prototype\]) \{|\[Getter/;
+
+/**
+ * The text of an error, of a subclass of `Array` or `Map`, or of an instance of an anonymous class does not show that it may have
+ * private fields. The value must have no getter, which this would call.
+ */
+function hasPrivateFieldWithin(value: unknown): boolean {
+  // The loop also visits the parts that it adds, each once.
+  const parts = new Set(isObject(value) ? [value] : []);
+  for (const part of parts) {
+    if (types.isProxy(part) || hasPrivateField(part)) return true;
+    for (const inner of innerValuesOf(part)) if (isObject(inner)) parts.add(inner);
+  }
+  return false;
+}
+
+function innerValuesOf(object: object): Iterable<unknown> {
+  if (ArrayBuffer.isView(object)) return [];
+  if (types.isMap(object) || types.isSet(object)) return object;
+  return isError(object) ? [...Object.values(object), object.cause] : Object.values(object);
+}
+
+function hasPrivateField(object: object): boolean {
+  const prototype: object | null = Object.getPrototypeOf(object);
+  return prototype !== null && privateFieldOf(prototype) !== null;
+}
 
 interface RevealOptions {
   /** The number of levels that are read below the value itself. */
@@ -121,10 +146,10 @@ class Revealer {
 
   #fill(part: Part): void {
     const content = this.#contentOf(part);
-    if (content === null) {
-      this.#fillItems(part);
-      this.#fillFields(part);
-    } else this.#addHidden(part, content);
+    if (content !== null) this.#addHidden(part, content);
+    this.#fillItems(part);
+    // A `toJSON` may leave out a public field. The symbols of an instance without such fields are its internals.
+    if (content === null || Object.keys(part.original).length > 0) this.#fillFields(part);
   }
 
   #fillItems({ original, copy, level }: Part): void {
@@ -148,15 +173,16 @@ class Revealer {
     }
   }
 
-  /** Returns all that an instance holds if it has a way to show that. Returns null if the fields of the object count. */
+  /** Returns what an instance holds outside its fields and items, if it has a way to show that. */
   #contentOf(part: Part): Fields | null {
     const { original, copy } = part;
-    if (!(copy instanceof StandIn) || isError(original)) return null;
-    if (hiddenInValue(original, Object.getPrototypeOf(original)) === null) return null;
+    const isOrdinary = copy instanceof StandIn && !isError(original);
+    if (!(isOrdinary ? hidesData(original) : hasPrivateField(original))) return null;
     const { toJSON, [Symbol.toStringTag]: tag } = original as Fields;
+    const key = Object.hasOwn(original, 'value') ? '<value>' : 'value';
     const read = READERS.get(tag);
-    if (read !== undefined) return { value: read(original as never) };
-    if (typeof toJSON === 'function') return { value: toJSON.call(original) };
+    if (read !== undefined) return { [key]: read(original as never) };
+    if (typeof toJSON === 'function') return { [key]: toJSON.call(original) };
     if (this.#readsPrivate && !isPlatformObject(original)) this.#withPrivateData.push(part);
     else this.#markUnreadable(part.copy);
     return null;
@@ -205,16 +231,26 @@ function otherDataOf(instance: object): Fields {
   const getters = classesOf(prototype)
     .flatMap((one) => Object.entries(Object.getOwnPropertyDescriptors(one)))
     .flatMap(([name, { get }]) => (get === undefined ? [] : name));
-  if (getters.length === 0 && hiddenInValue(instance, prototype)?.includes('private field'))
+  if (getters.length === 0 && hasPrivateField(instance))
     throw new TypeError('the private fields cannot be read');
   const names = [...Object.getOwnPropertyNames(instance), ...getters];
   return Object.fromEntries(names.map((name) => [name, Reflect.get(instance, name)]));
 }
 
-/** The classes of JavaScript and Node.js have a string tag or a native constructor. Their data is internal to the engine or to Node.js. */
+/** A value of `Temporal` keeps its data out of its fields even if a subclass adds some. */
+function hidesData(instance: object): boolean {
+  const isTemporal = String(Reflect.get(instance, Symbol.toStringTag)).startsWith('Temporal.');
+  return isTemporal || hiddenInValue(instance, Object.getPrototypeOf(instance)) !== null;
+}
+
+/**
+ * The classes of JavaScript and Node.js have a string tag or a native constructor. Their data is internal to the engine or to Node.js.
+ * A class with private fields is the user's own, unless it is a global such as `Response`.
+ */
 function isPlatformObject(instance: object): boolean {
-  const isNative = (prototype: object): boolean => String(prototype.constructor).endsWith('[native code] }');
-  return Symbol.toStringTag in instance || isNative(Object.getPrototypeOf(instance));
+  const prototype: object = Object.getPrototypeOf(instance);
+  if (hasPrivateField(instance)) return Reflect.get(globalThis, nameOf(prototype)) === prototype.constructor;
+  return Symbol.toStringTag in instance || String(prototype.constructor).endsWith('[native code] }');
 }
 
 /** The copy of an instance has a subclass with the name of its real class, whose getters would throw for an object that it has not built. */

@@ -21,6 +21,11 @@ export const hiddenInCall: HiddenDataRule = (instance, prototype) => {
   return privateField ?? (Object.keys(instance).length > 0 ? null : nonEnumerableIn(instance)) ?? getter;
 };
 
+/** Names a private field of the instances that have this prototype, or returns null. */
+export function privateFieldOf(prototype: object): string | null {
+  return membersOf(prototype).privateField;
+}
+
 function nonEnumerableIn(instance: object): string | null {
   const [field] = Object.getOwnPropertyNames(instance);
   return field === undefined ? null : `the non-enumerable field ${field}`;

@@ -33,6 +33,32 @@ class Price {
   }
 }
 
+/** Its `toJSON` leaves out the public fields. */
+class Account {
+  #id = 7;
+  constructor(fields) {
+    Object.assign(this, fields);
+  }
+  toJSON() {
+    return this.#id;
+  }
+}
+
+/** Returns an instance of an anonymous subclass, which keeps `n` in a private field. */
+const extending = (Base, n) =>
+  new (class extends Base {
+    #n = n;
+    get n() {
+      return this.#n;
+    }
+  })();
+
+class Tagged extends Money {
+  get [Symbol.toStringTag]() {
+    return 'Tagged';
+  }
+}
+
 const slots = new WeakMap();
 class Slotted {
   constructor(n) {
@@ -67,6 +93,9 @@ const BUILT_IN = {
     return list;
   },
   'an instance with toJSON and a private cache': (n) => new Price(n),
+  'a public field that toJSON leaves out': (n) => new Account({ balance: n }),
+  'such a field with the name `value`': (n) => new Account({ value: n }),
+  'a value of Temporal with a field': (n) => Object.assign(instant(n), { value: 'due' }),
   'a key of a Map': (n) => new Map([[instant(n), 0]]),
   'a member of a Set': (n) => new Set([instant(n)]),
   'the cause of an error': (n) => new Error('failed', { cause: instant(n) }),
@@ -81,6 +110,12 @@ const BUILT_IN = {
 const PRIVATE = {
   'a private field': (n) => new Money(n),
   'nested private fields': (n) => [new Money(0), new Money(new Money(instant(n)))],
+  'a private field of an anonymous class': (n) => extending(Object, n),
+  'a private field of an error': (n) => ({ error: extending(Error, n) }),
+  'a private field of the cause of an error': (n) => new Error('failed', { cause: extending(Error, n) }),
+  'a private field of an array': (n) => new Map([[0, extending(Array, n)]]),
+  'a private field of a Map': (n) => new Set([extending(Map, n)]),
+  'a private field of a class with a string tag': (n) => new Tagged(n),
   'a getter of a class': (n) => new Slotted(n),
   'a getter of an object': (n) => Object.defineProperty({}, 'n', { enumerable: true, get: () => n }),
   'a proxy': (n) => new Proxy({ at: instant(n) }, {}),
@@ -123,6 +158,7 @@ describe('a part is unreadable', () => {
     ['Generator', (function* () {})()],
     ['Iterator Helper', [1].values().take(1)],
     ['Blob', new Blob(['a'])],
+    ['Response', new Response('a')],
     ['URLPattern', new URLPattern()],
     ['Hash', createHash('sha256')],
     ['Temporal.Instant', Promise.resolve(instant(1))],
