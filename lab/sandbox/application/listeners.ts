@@ -1,6 +1,6 @@
 // All simulated processes share the real `process` and the diagnostics channels. Without these rules, an event of one process
 // would reach the listeners of the others, as no real one can.
-import diagnostics from 'node:diagnostics_channel';
+import diagnostics, { type Channel } from 'node:diagnostics_channel';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
 import { captureStack, isCalledByPackage } from '../call-site.ts';
 import type { Patches } from '../patches.ts';
@@ -16,8 +16,10 @@ const confinedListeners = new WeakMap<SimulatedThread, WeakMap<Listener, Listene
 export function confineListeners(patches: Patches<SimulatedThread>): void {
   for (const name of ['on', 'addListener', 'prependListener']) {
     // The signals and the end of the real process do not concern a simulated one, whose listeners would disable Ctrl-C.
-    patches.substitute(process, name, (thread, { given: [event, listener], real }) =>
-      PROCESS_EVENTS.test(String(event)) ? process : real([event, confined(thread, listener)]),
+    patches.substitute<[string, unknown]>(process, name, (thread, { given: [event, listener], real }) =>
+      PROCESS_EVENTS.test(String(event))
+        ? process
+        : real([event, confined(thread, listener, (standIn) => process.off(event, standIn))]),
     );
   }
   for (const name of ['off', 'removeListener']) {
@@ -29,16 +31,20 @@ export function confineListeners(patches: Patches<SimulatedThread>): void {
     });
   }
   const channels = prototypeOfActiveChannels();
-  patches.substitute(channels, 'subscribe', (thread, { given: [listener], real }) =>
-    real([confined(thread, listener)]),
+  patches.substitute(channels, 'subscribe', (thread, { given: [listener], self, real }) =>
+    real([confined(thread, listener, (standIn) => (self as Channel).unsubscribe(standIn))]),
   );
   patches.substitute(channels, 'unsubscribe', (thread, { given: [listener], real }) =>
     real([standInFor(thread, listener)]),
   );
 }
 
-/** Returns a listener that hears only the events of its own thread. A package is loaded once, so its listeners serve all threads. */
-function confined(thread: SimulatedThread, given: unknown): unknown {
+/**
+ * Returns a listener that hears only the events of its own thread. A package is loaded once, so its listeners serve all threads.
+ *
+ * @param remove - Called when the thread dies, because the listener would keep the thread's whole simulation in memory.
+ */
+function confined(thread: SimulatedThread, given: unknown, remove: (standIn: Listener) => void): unknown {
   if (typeof given !== 'function' || isCalledByPackage(captureStack())) return given;
   const listener = given as Listener;
   const standIns = confinedListeners.getOrInsertComputed(thread, () => new WeakMap());
@@ -47,6 +53,7 @@ function confined(thread: SimulatedThread, given: unknown): unknown {
   });
   // `once` passes a function of its own, with a field by which `off` finds the user's listener.
   Object.assign(standIn, { listener: Reflect.get(listener, 'listener') });
+  if (thread.alive) thread.onKill(() => remove(standIn));
   return standIn;
 }
 

@@ -17,6 +17,7 @@ import os from 'node:os';
 import sqlite, { type DatabaseSync } from 'node:sqlite';
 import v8 from 'node:v8';
 import workerThreads from 'node:worker_threads';
+import { isWord, type ParsedStatement, statementsOf } from '../../../src/sqlite/rules/sql-text.ts';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
 import { callerOf } from '../call-site.ts';
 import type { Call, Patches } from '../patches.ts';
@@ -35,7 +36,9 @@ interface Rule {
 const FILE_CHANGES =
   'writeFile appendFile copyFile cp truncate mkdir rename rm rmdir unlink mkdtemp mkdtempDisposable mkstemp link symlink ' +
   'chmod fchmod lchmod chown fchown lchown utimes futimes lutimes';
-const SQL_CHANGE = /\b(INSERT|UPDATE|DELETE|REPLACE\s+INTO|CREATE|DROP|ALTER|VACUUM)\b/i;
+const CHANGING_KEYWORDS = ['insert', 'update', 'delete', 'into', 'create', 'drop', 'alter', 'vacuum'];
+/** The pragmas whose value is stored in the file, for the application to read back. */
+const STORED_PRAGMAS = ['user_version', 'application_id'];
 
 export function refuseRealEffects(patches: Patches<SimulatedThread>): void {
   const forbid: Forbid = (prefix, object, names, { advice, unless } = {}) => {
@@ -109,13 +112,31 @@ function forbidFileChanges(forbid: Forbid): void {
 function forbidDatabaseChanges(forbid: Forbid): void {
   const { prototype } = sqlite.DatabaseSync;
   const advice = "All instances and runs would share that file: open ':memory:', or use the option `sql`";
-  const isPrivate = ({ self }: Call<unknown[]>, thread: SimulatedThread): boolean =>
-    !isOfApplication(thread) || !(self as DatabaseSync).location();
+  const isPrivate = (database: unknown, thread: SimulatedThread): boolean =>
+    !isOfApplication(thread) || !(database as DatabaseSync).location();
+  const onlyReads = (sql: string): boolean => !statementsOf(sql).some(isChange);
   forbid('database.', prototype, 'exec prepare', {
     advice,
-    unless: (call, thread) => isPrivate(call, thread) || !SQL_CHANGE.test(String(call.given[0])),
+    unless: ({ self, given: [sql] }, thread) => isPrivate(self, thread) || onlyReads(String(sql)),
   });
-  forbid('database.', prototype, 'createTagStore applyChangeset', { advice, unless: isPrivate });
+  forbid('database.', prototype, 'applyChangeset', {
+    advice,
+    unless: ({ self }, thread) => isPrivate(self, thread),
+  });
+  // Node does not export the class of a tag store.
+  using sample = new sqlite.DatabaseSync(':memory:');
+  forbid('tagStore.', Object.getPrototypeOf(sample.createTagStore()), 'run get all iterate', {
+    advice,
+    unless: ({ self, given: [texts] }, thread) =>
+      isPrivate(Object(self).db, thread) || onlyReads([texts].flat().join('?')),
+  });
+}
+
+/** Only a bare word can be a keyword, so the text of a string, a quoted name or a comment does not count. */
+function isChange({ tokens }: ParsedStatement): boolean {
+  if (isWord(tokens[0], 'pragma'))
+    return tokens.slice(0, -1).some(({ text }) => STORED_PRAGMAS.includes(text));
+  return tokens.some(({ kind, text }) => kind === 'word' && CHANGING_KEYWORDS.includes(text));
 }
 
 function forbidOtherThreads(forbid: Forbid): void {

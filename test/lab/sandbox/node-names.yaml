@@ -91,7 +91,7 @@
     'dns.promises.Resolver#':
       resolveAny resolve4 resolve6 resolveCaa resolveCname resolveMx resolveNs resolveTlsa resolveTxt resolveSrv resolvePtr
       resolveNaptr resolveSoa reverse resolve
-    'sqlite.Database#': prepare exec createTagStore applyChangeset
+    'sqlite.Database#': prepare exec applyChangeset
     'process.report': writeReport
     'crypto.subtle': encrypt sign generateKey wrapKey encapsulateBits encapsulateKey
 
@@ -100,6 +100,7 @@
   names:
     'node:buffer': resolveObjectURL
     'node:child_process': ChildProcess
+    'sqlite.Database#': createTagStore
     'node:cluster': fork
     'node:fs': WriteStream FileWriteStream Utf8Stream
     'node:http': Agent ClientRequest Server createServer globalAgent

@@ -69,6 +69,14 @@ describe('an instance has its own', () => {
     }, THREE);
     expect([process.listenerCount('order'), diagnostics.hasSubscribers('orders')]).toEqual([0, false]);
   });
+
+  it('listeners, which end with it even if it does not remove them', async () => {
+    await running(() => {
+      process.on('invoice', () => {}).once('invoice', () => {});
+      diagnostics.subscribe('invoices', () => {});
+    }, THREE);
+    expect([process.listenerCount('invoice'), diagnostics.hasSubscribers('invoices')]).toEqual([0, false]);
+  });
 });
 
 it('the newer clocks and random functions depend only on the seed', async () => {
@@ -183,6 +191,8 @@ describe('an application is refused', () => {
     const effects = [
       () => database.exec('DROP TABLE orders'),
       () => database.prepare('insert into orders values (1)').run(),
+      () => database.exec("SELECT 'a'; REPLACE /* all */ INTO orders VALUES (1)"),
+      () => database.exec('PRAGMA main.user_version = 2'),
       () => database.createTagStore().run`INSERT INTO orders VALUES (1)`,
     ];
     expect(await allowedOf(effects)).toEqual([]);
@@ -226,6 +236,9 @@ describe('an application is refused', () => {
     await running(() => [
       new DatabaseSync(':memory:').exec('CREATE TABLE cache (id)'),
       rates.prepare("SELECT replace('a', 'a', 'b') AS created").all(),
+      rates.prepare(`SELECT 'update' AS "delete" -- No insert`).all(),
+      rates.prepare('PRAGMA user_version').get(),
+      rates.createTagStore().get`SELECT ${'delete'}`,
       process.kill(process.pid, 0),
       new BroadcastChannel('orders').close(),
       structuredClone({}),
