@@ -1,7 +1,7 @@
-import { isDeepStrictEqual } from 'node:util';
+import { isDeepStrictEqual, types } from 'node:util';
 import { objectOf } from '../../platform/index-keys.ts';
 import type { CommandCodec } from './command-codec.ts';
-import { hiddenInValue } from './hidden-data.ts';
+import { hiddenInValue, privateFieldOf } from './hidden-data.ts';
 
 /**
  * Whether two values that a codec has decoded are equal, whatever the order of their fields.
@@ -11,10 +11,15 @@ import { hiddenInValue } from './hidden-data.ts';
  */
 export function isSameValue<Value>(codec: CommandCodec<Value>, one: Value, other: Value): boolean {
   if (!isDeepStrictEqual(one, other)) return false;
+  const hidden = hiddenPartsOf(one);
+  if (hidden.length === 0) return true;
+  const reordered = inOrderOf(one, other) as Value;
   // The first result is copied, because a codec may reuse its buffer.
-  return (
-    !hasHiddenData(one) || Buffer.from(codec.encode(one)).equals(codec.encode(inOrderOf(one, other) as Value))
-  );
+  const bytes = Buffer.from(codec.encode(one));
+  if (bytes.equals(codec.encode(one))) return bytes.equals(codec.encode(reordered));
+  // A codec that encrypts never repeats its bytes, so only `toJSON` can show a difference.
+  const jsonOf = (part: object): unknown => Object(part).toJSON?.();
+  return isDeepStrictEqual(hidden.map(jsonOf), hiddenPartsOf(reordered).map(jsonOf));
 }
 
 /** Returns `other` with the fields of its plain objects in the order of `model`, which is deeply equal to it. */
@@ -27,21 +32,33 @@ function inOrderOf(model: unknown, other: unknown): unknown {
   );
 }
 
-function hasHiddenData(value: unknown): boolean {
+/** Returns the instances in a value whose content `isDeepStrictEqual` cannot see. */
+function hiddenPartsOf(value: unknown): object[] {
+  const hidden: object[] = [];
   // The loop also visits the parts that it adds, each once.
   const parts = new Set([value]);
   for (const part of parts) {
-    if (typeof part !== 'object' || part === null || ArrayBuffer.isView(part) || part instanceof Date)
-      continue;
-    const isCollection = Array.isArray(part) || part instanceof Map || part instanceof Set;
-    if (!isCollection && hidesData(part)) return true;
-    for (const inner of isCollection ? part : Object.values(part)) parts.add(inner);
+    if (typeof part !== 'object' || part === null || IS_FULLY_COMPARED.some((is) => is(part))) continue;
+    if (hidesData(part)) hidden.push(part);
+    for (const inner of innerValuesOf(part)) parts.add(inner);
   }
-  return false;
+  return hidden;
+}
+
+const IS_FULLY_COMPARED = [ArrayBuffer.isView, types.isAnyArrayBuffer, types.isDate, types.isRegExp];
+
+function innerValuesOf(object: object): Iterable<unknown> {
+  if (Array.isArray(object) || object instanceof Map || object instanceof Set) return object;
+  return object instanceof Error
+    ? [...Object.values(object), object.cause, Object(object).errors]
+    : Object.values(object);
 }
 
 function hidesData(object: object): boolean {
   const prototype: object | null = Object.getPrototypeOf(object);
   if (prototype === null || prototype === Object.prototype) return false;
+  // A codec may encode the stack of an error, which differs between two attempts.
+  if ([Array, Map, Set, Error].some((type) => object instanceof type))
+    return privateFieldOf(prototype) !== null;
   return Object.keys(object).length === 0 || hiddenInValue(object, prototype) !== null;
 }

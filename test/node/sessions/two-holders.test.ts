@@ -1,3 +1,4 @@
+import { deserialize, serialize } from 'node:v8';
 import { afterEach, describe, expect, it } from 'vitest';
 import { RaftNode, snapshotPolicy } from '../../../src/index.ts';
 import { singleNode } from '../../support/replicas.ts';
@@ -36,6 +37,15 @@ const otherCommandRefusal = {
   message: expect.stringMatching(/entry 4 applied a different command with sequence 1/),
 };
 
+/** Proposes a first attempt, and returns a function with which another holder of its session retries it. */
+async function retrierOf(codec, first) {
+  const { node } = await bank({ codec });
+  const session = await node.session();
+  const resume = { ...session.token, unanswered: [1], nextSequence: 2 };
+  await session.propose(first);
+  return async (command) => (await node.session({ resume })).retry(command);
+}
+
 describe('two clients that use the same session', () => {
   class Account {
     #name: string;
@@ -62,15 +72,32 @@ describe('two clients that use the same session', () => {
         return { ...command, on: parse(command.on) };
       },
     };
-    const { node } = await bank({ codec });
-    const session = await node.session();
-    const resume = { ...session.token, unanswered: [1], nextSequence: 2 };
-    const retry = async (command) => (await node.session({ resume })).retry(command);
-    await session.propose({ pay: 'ann', on: parse('2027-01-01') });
+    const retry = await retrierOf(codec, { pay: 'ann', on: parse('2027-01-01') });
     await expect(retry({ pay: 'ann', on: parse('2027-01-02') })).rejects.toMatchObject({
       reason: 'other-command',
     });
     expect(await retry({ on: parse('2027-01-01'), pay: 'ann' })).toBe('paid ann');
+  });
+
+  it('are detected under a codec that never repeats its bytes, which still accepts a retry', async () => {
+    let nonce = 0;
+    const codec = {
+      encode: (command) => Buffer.from(JSON.stringify([++nonce, command])),
+      decode(bytes) {
+        const [, { pay, on }] = JSON.parse(Buffer.from(bytes).toString());
+        return { pay, on: Temporal.PlainDate.from(on) };
+      },
+    };
+    const retry = await retrierOf(codec, { pay: 'ann', on: '2027-01-01' });
+    await expect(retry({ pay: 'ann', on: '2027-01-02' })).rejects.toMatchObject({ reason: 'other-command' });
+    expect(await retry({ pay: 'ann', on: '2027-01-01' })).toBe('paid ann');
+  });
+
+  it('are not suspected if the errors in two attempts differ only in their stacks', async () => {
+    const codec = { encode: serialize, decode: deserialize };
+    const rest = { pay: 'ann', pattern: /a/, bytes: new ArrayBuffer(1) };
+    const retry = await retrierOf(codec, { ...rest, because: new Error('late') });
+    expect(await retry({ ...rest, because: new Error('late') })).toBe('paid ann');
   });
 
   it('are detected: the second to use a sequence number is refused, and its command is not applied', async () => {
