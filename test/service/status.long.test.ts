@@ -76,7 +76,10 @@ it('status covers every group, job and migration of a service, and its advice wo
 
   await withoutSql.close();
   await member('b', { sql: { driver, migrations: [...sql.migrations, 'CREATE TABLE more (text)'] } });
-  await expectProblem('migration-differs');
+  await expect
+    .poll(() => status(), PATIENTLY)
+    .toMatchObject({ health: 'healthy', notes: having('migration-differs') });
+  expect([(await kontiki('status')).code, (await kontiki('status', '--service')).code]).toEqual([0, 1]);
 });
 
 it('check and status fail once the group machine has diverged, and pass before', async () => {

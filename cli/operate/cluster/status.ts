@@ -80,7 +80,11 @@ async function readStatus(
   let diagnosis =
     whole === null
       ? diagnose(view, clock.wall(), connection.group)
-      : withConnectionFlags(diagnoseService(whole, clock.wall()), args, service?.isMarked === true);
+      : withConnectionFlags(
+          diagnoseService(whole, clock.wall(), args.service === true),
+          args,
+          service?.isMarked === true,
+        );
   const conflict = context.conflict ?? found.conflict;
   if (conflict !== undefined)
     diagnosis = withProblem(

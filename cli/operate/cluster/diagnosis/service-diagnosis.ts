@@ -83,10 +83,15 @@ const IN_PLACE_OF_HOSTS = new Map([
 ]);
 const OF_PENDING_MIGRATIONS = ['migration-failed', 'migration-differs'];
 
-export function diagnoseService({ groups, jobs }: ServiceView, nowMs: number): Diagnosis {
+/** @param expectsEqualCode - Whether members with different migrations are a problem. During a deploy they are normal. */
+export function diagnoseService(
+  { groups, jobs }: ServiceView,
+  nowMs: number,
+  expectsEqualCode: boolean,
+): Diagnosis {
   const diagnoses = groups.map((view) => ({
     group: view.group,
-    ...diagnoseGroup(view, nowMs, groups.length > 1),
+    ...diagnoseGroup(view, nowMs, groups.length > 1, expectsEqualCode),
   }));
   const notes = merged(diagnoses, 'notes');
   const problems = [...merged(diagnoses, 'problems'), ...differingMembers(groups), ...failingJobs(jobs)];
@@ -95,10 +100,18 @@ export function diagnoseService({ groups, jobs }: ServiceView, nowMs: number): D
   return { health: problems.length > 0 ? 'degraded' : 'healthy', problems, notes };
 }
 
-function diagnoseGroup(view: GroupView, nowMs: number, hasOthers: boolean): Diagnosis {
+function diagnoseGroup(
+  view: GroupView,
+  nowMs: number,
+  hasOthers: boolean,
+  expectsEqualCode: boolean,
+): Diagnosis {
   const { health, problems, notes } = diagnose(view, nowMs);
-  const explained = notes.filter(({ kind }) => OF_PENDING_MIGRATIONS.includes(kind));
-  const names = view.group === 'sql' ? pendingMigrations(view.members).map(({ name }) => name) : [];
+  // A script waits for a healthy service before it restarts the next member, which the migration in turn waits for.
+  const isDeploying = !expectsEqualCode && notes.some(({ kind }) => kind === 'migration-differs');
+  const explained = isDeploying ? [] : notes.filter(({ kind }) => OF_PENDING_MIGRATIONS.includes(kind));
+  const names =
+    view.group === 'sql' && !isDeploying ? pendingMigrations(view.members).map(({ name }) => name) : [];
   const message = `These migrations are pending: ${names.join(', ')}.`;
   const pending =
     names.length > explained.length
