@@ -1,55 +1,94 @@
-import { CommandRefused } from '../../../common/errors.ts';
-import { type DriverConnection, prepare, quoteName } from '../../base/driver.ts';
-import { isWord, type ParsedStatement } from '../../rules/sql-text.ts';
+import { CommandRefused } from '../../common/errors.ts';
+import { type DriverConnection, prepare, quoteName } from '../base/driver.ts';
+import { isWord, type ParsedStatement } from './sql-text.ts';
 
-/** The columns whose rows a foreign key deletes or changes when their parent is dropped. */
-const CHILD_KEYS = `SELECT own.name AS child, key."from" AS name, lower(key."table") AS parent
-  FROM main.sqlite_schema AS own, pragma_foreign_key_list(own.name) AS key
-  WHERE own.type = 'table' AND key.on_delete NOT IN ('NO ACTION', 'RESTRICT') AND lower(own.name) <> parent`;
+/** The columns whose rows a foreign key deletes or changes when their parent is dropped. It has none while the keys are off. */
+const CHILD_KEYS = `SELECT own.name AS child, key."from" AS name, key."table" AS parent
+  FROM main.sqlite_schema AS own, pragma_foreign_key_list(own.name) AS key, pragma_foreign_keys AS setting
+  WHERE setting.foreign_keys AND own.type = 'table' AND key.on_delete NOT IN ('NO ACTION', 'RESTRICT')
+    AND lower(own.name) <> lower(parent)`;
+
+/** A column of a foreign key, and how many of its rows had a parent before a `DROP TABLE`. */
+interface ChildKey {
+  readonly table: string;
+  readonly column: string;
+  readonly rows: number;
+  /** Whether a later statement has named the table. */
+  wasUsed: boolean;
+}
 
 /**
- * Finds the rows that `DROP TABLE` takes from other tables under the first rules, where foreign keys stay on. Entries
- * must replay as they first did, so only the trial of a migration can refuse this.
+ * Finds the rows that `DROP TABLE` takes from other tables. With foreign keys on, SQLite deletes a table's rows before it drops
+ * the table, so a tool that rebuilds a table deletes the rows that refer to it. Entries must replay as they first did, so only
+ * the leader's trial can refuse this.
  */
 export class CascadingDrops {
   readonly #connection: DriverConnection;
-  readonly #losses: { readonly table: string; readonly column: string; readonly rows: number }[] = [];
+  /** It is null outside a trial. */
+  #losses: ChildKey[] | null = null;
 
   constructor(connection: DriverConnection) {
     this.#connection = connection;
   }
 
-  /** Runs a statement that changes the schema. */
-  around<T>({ tokens }: ParsedStatement, run: () => T): T {
-    if (!isWord(tokens[0], 'drop') || !isWord(tokens[1], 'table')) return run();
+  /** @throws CommandRefused if the trial has taken such rows, and has neither put them back nor dropped their table too. */
+  refuseIn<T>(trial: () => T): T {
+    this.#losses = [];
+    try {
+      const result = trial();
+      const loss = this.#losses.find((key) => this.#hasLostRows(key));
+      if (loss === undefined) return result;
+      throw new CommandRefused(
+        `DROP TABLE would delete or change rows of ${loss.table} through its FOREIGN KEY ${loss.column}. If that is intended, do it before the DROP. ` +
+          'To rebuild a table, use an SQL file in `migrations`, which runs with foreign keys off',
+      );
+    } finally {
+      this.#losses = null;
+    }
+  }
+
+  /** Returns the function that runs a statement of a command. Outside a trial, that is `run` itself. */
+  watching<T>({ tokens }: ParsedStatement, run: () => T): () => T {
+    if (this.#losses === null) return run;
+    const isDrop = isWord(tokens[0], 'drop') && isWord(tokens[1], 'table');
+    if (isDrop) return () => this.#drop(looseName(tokens.at(-1)?.text), run);
+    for (const loss of this.#losses)
+      loss.wasUsed ||= tokens.some(({ text }) => looseName(text) === looseName(loss.table));
+    return run;
+  }
+
+  #drop<T>(dropped: string, run: () => T): T {
     const keys = prepare(this.#connection, CHILD_KEYS).all();
-    if (!keys.some(({ parent }) => tokens.some(({ text }) => text === parent))) return run();
-    const before = keys.map(({ child, name }) => {
+    // A cascade can continue through the children, so every key is counted.
+    const counted = keys.some(({ parent }) => looseName(parent) === dropped) ? keys : [];
+    const before = counted.flatMap(({ child, name }) => {
       const [table, column] = [String(child), String(name)];
-      return { table, column, rows: this.#count(table, column) };
+      return looseName(table) === dropped
+        ? []
+        : { table, column, rows: this.#count(table, column), wasUsed: false };
     });
     const result = run();
-    this.#losses.push(...before.filter(({ table, column, rows }) => this.#count(table, column) < rows));
+    // A child that was used after its loss may have been copied, as in a rebuild. Any other was meant to go.
+    const kept = this.#losses?.filter(({ table, wasUsed }) => wasUsed || looseName(table) !== dropped);
+    this.#losses = [...(kept ?? []), ...before.filter((key) => this.#hasLostRows(key))];
     return result;
   }
 
-  /** @throws CommandRefused unless the migration has put those rows back, or has dropped their table too. */
-  check(): void {
-    const loss = this.#losses.find(({ table, column, rows }) => this.#count(table, column) < rows);
-    if (loss !== undefined)
-      throw new CommandRefused(
-        `DROP TABLE would delete or change rows of ${loss.table} through its FOREIGN KEY ${loss.column}. If that is intended, do it before the DROP`,
-      );
+  #hasLostRows({ table, column, rows }: ChildKey): boolean {
+    return this.#count(table, column) < rows;
   }
 
-  /** Counts the rows that have a parent. A column that no longer exists has lost nothing. */
+  /** Counts the rows that have a parent. A table that is gone has none, but a column that was dropped has lost nothing. */
   #count(table: string, column: string): number {
-    const exists = prepare(
-      this.#connection,
-      'SELECT 1 FROM pragma_table_xinfo(?) WHERE name = ? COLLATE NOCASE',
-    );
-    if (exists.get(table, column) === undefined) return Number.POSITIVE_INFINITY;
+    const columns = 'SELECT max(name = ? COLLATE NOCASE) AS has FROM pragma_table_xinfo(?)';
+    const has = prepare(this.#connection, columns).get(column, table)?.has;
+    if (!has) return has === null ? 0 : Number.POSITIVE_INFINITY;
     const count = `SELECT count(${quoteName(column)}) AS n FROM main.${quoteName(table)}`;
     return Number(prepare(this.#connection, count).get()?.n);
   }
+}
+
+/** A token is in lower case, and keeps the doubled quotes inside a name. */
+function looseName(name: unknown): string {
+  return String(name).toLowerCase().replace(/["'`]/g, '');
 }

@@ -7,6 +7,7 @@ import { formatValue } from '../../raft/option-validation.ts';
 import type { RowShape, RunResult, SqlColumn, SqlParameters, SqlValue } from '../base/connection.ts';
 import { classifyError, type DriverConnection, type DriverValue, extendedCodeOf } from '../base/driver.ts';
 import { type ArrayStatement, convertCells, namedStatement, plainStatement } from './array-statement.ts';
+import type { CascadingDrops } from './cascading-drops.ts';
 import { sortsByRank } from './ranked-search.ts';
 import { type ParsedStatement, statementsOf } from './sql-text.ts';
 import {
@@ -98,15 +99,17 @@ export function unlessRefused<T>(value: T, why: string | null): T {
 export class SqlRunner {
   readonly #connection: DriverConnection;
   readonly #role: RunnerRole;
+  readonly #drops: CascadingDrops | undefined;
   readonly #cache = new Map<string, Compiled>();
   #cachedLength = 0;
   /** The cached statements above `SHORT_LENGTH_MAX`, oldest first. */
   #long: string[] = [];
   #counts: ArrayStatement | null = null;
 
-  constructor(connection: DriverConnection, role: RunnerRole) {
+  constructor(connection: DriverConnection, role: RunnerRole, drops?: CascadingDrops) {
     this.#connection = connection;
     this.#role = role;
+    this.#drops = drops;
   }
 
   /** Forgets the prepared statements, which a driver may not describe correctly after a change of the schema. */
@@ -197,7 +200,8 @@ export class SqlRunner {
   }
 
   #around<T>({ parsed, kind }: Compiled, run: () => T): T {
-    return this.#role.around === undefined ? run() : this.#role.around(parsed, kind, run);
+    const watched = this.#drops?.watching(parsed, run) ?? run;
+    return this.#role.around === undefined ? watched() : this.#role.around(parsed, kind, watched);
   }
 
   #compiled(sql: string): Compiled {

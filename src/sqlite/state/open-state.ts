@@ -12,6 +12,7 @@ import {
 } from '../base/driver.ts';
 import type { WalDatabase } from '../files/wal-database.ts';
 import { FirstRules, whyNotInCommand } from '../legacy/rules/first-rules.ts';
+import { CascadingDrops } from '../rules/cascading-drops.ts';
 import { Determinism } from '../rules/determinism.ts';
 import { SecondRules } from '../rules/second-rules.ts';
 import { queryRunner, SqlRunner } from '../rules/sql-runner.ts';
@@ -52,12 +53,12 @@ export interface Speculation {
  */
 export class OpenState {
   readonly database: WalDatabase;
+  readonly drops: CascadingDrops;
   readonly library: LibraryState;
   readonly #onDamage: (error: unknown) => void;
   readonly #determinism: Determinism;
   readonly #first: SqlRunner;
   readonly #second: SqlRunner;
-  readonly #firstRules: FirstRules;
   readonly #rules: SecondRules;
   readonly #control: Readonly<Record<Control, DriverStatement>>;
   #queries: { readonly reader: DriverConnection; readonly runner: SqlRunner } | null = null;
@@ -93,18 +94,16 @@ export class OpenState {
     database.dropVacuumPlaceholders();
     this.#determinism = new Determinism(writer, database.pin);
     const failed = (error: unknown): void => this.#fail(error);
-    this.#firstRules = new FirstRules(writer, {
-      changeSchema: (change) => this.#changeSchema(change),
-      failed,
-    });
-    this.#first = new SqlRunner(writer, this.#firstRules);
+    this.drops = new CascadingDrops(writer);
+    const changeSchema = <T>(change: () => T): T => this.#changeSchema(change);
+    this.#first = new SqlRunner(writer, new FirstRules({ changeSchema, failed }), this.drops);
     this.#rules = new SecondRules(writer, this.#determinism, {
       turnKeysOff: () =>
         this.#own(() => {
           this.#control.release.run();
           this.#openSavepoint(true);
         }),
-      changeSchema: (change) => this.#changeSchema(change),
+      changeSchema,
       undone: () => this.#forgetSchema(),
       vacuum: () => {
         this.#wantsVacuum = true;
@@ -112,7 +111,7 @@ export class OpenState {
       },
       failed,
     });
-    this.#second = new SqlRunner(writer, this.#rules);
+    this.#second = new SqlRunner(writer, this.#rules, this.drops);
     this.#control = {
       begin: prepare(writer, 'BEGIN IMMEDIATE'),
       commit: prepare(writer, 'COMMIT'),
@@ -250,7 +249,7 @@ export class OpenState {
     const version = this.#version;
     try {
       if (keeps) body();
-      else this.#firstRules.refuseCascadingDrops(body);
+      else this.drops.refuseIn(body);
       if (!keeps) this.database.size.undone = this.database.size.footprint;
     } catch (error) {
       this.#rollBack(version);

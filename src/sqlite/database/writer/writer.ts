@@ -1,3 +1,4 @@
+import { CommandRefused } from '../../../common/errors.ts';
 import type { MigrationView, StepActivation } from '../../../node/base/migrations.ts';
 import type { Persistence, StateCommit, StoredState } from '../../../node/base/persistence.ts';
 import { hooks, type Stamp, type StampHooks } from '../../../node/base/state-machine.ts';
@@ -420,16 +421,19 @@ export class Writer {
   ): Failure | null {
     try {
       let missing: Failure | null = null;
-      const outcome = this.#trialSpace.within(room, { kind: 'command', texts }, () =>
+      const run = (): Outcome =>
         runWork(this.#engine, work, (failure) => {
           missing ??= refusalOfMissingFunction(failure);
-        }),
+        });
+      const outcome = this.#trialSpace.within(room, { kind: 'command', texts }, () =>
+        this.#engine.state.drops.refuseIn(run),
       );
       // The rest of the trial would run the successors of a failed commit, which the replicas will not do.
       if (!Array.isArray(outcome) && keepsLock(work.sql)) return missing ?? failureOf(unpackError(outcome));
       return missing ?? (Array.isArray(outcome) ? refusalOfSize(outcome, resultWeightMax) : null);
     } catch (error) {
       if (error instanceof NoRoom) return error.failure;
+      if (error instanceof CommandRefused) return refusal('ERROR', error.message);
       onError(error);
       return refusal('ERROR', `the write would stop the replicas: ${messageOf(error)}`);
     }

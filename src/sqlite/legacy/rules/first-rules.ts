@@ -1,5 +1,4 @@
 // The rules of SQL for commands without a stamp, as in release 0.2.0. Their refusals must not change.
-import type { DriverConnection } from '../../base/driver.ts';
 import { type RunnerRole, unlessRefused } from '../../rules/sql-runner.ts';
 import { isSymbol, isWord, type ParsedStatement, type Token } from '../../rules/sql-text.ts';
 import {
@@ -10,7 +9,6 @@ import {
   reserved,
   type StatementKind,
 } from '../../rules/statement-rules.ts';
-import { CascadingDrops } from './cascading-drops.ts';
 
 const TEMP = 'TEMP is not allowed: temporary objects are lost when a replica restarts';
 
@@ -22,13 +20,9 @@ export interface FirstRulesHost {
 
 export class FirstRules implements RunnerRole {
   readonly isExact = false;
-  readonly #writer: DriverConnection;
   readonly #host: FirstRulesHost;
-  /** Set during the trial of a migration. */
-  #drops: CascadingDrops | null = null;
 
-  constructor(writer: DriverConnection, host: FirstRulesHost) {
-    this.#writer = writer;
+  constructor(host: FirstRulesHost) {
     this.#host = host;
   }
 
@@ -42,27 +36,12 @@ export class FirstRules implements RunnerRole {
     return tokens.some((token, at) => !isSymbol(token, ';') && isSymbol(tokens[at - 1], ';'));
   }
 
-  around<T>(statement: ParsedStatement, kind: StatementKind | null, run: () => T): T {
-    if (kind !== 'schema') return run();
-    return this.#host.changeSchema(() => (this.#drops === null ? run() : this.#drops.around(statement, run)));
+  around<T>(_statement: ParsedStatement, kind: StatementKind | null, run: () => T): T {
+    return kind === 'schema' ? this.#host.changeSchema(run) : run();
   }
 
   failed(error: unknown): void {
     this.#host.failed(error);
-  }
-
-  /**
-   * Runs the trial of a migration. @throws CommandRefused if its `DROP TABLE` has taken rows from another
-   * table.
-   */
-  refuseCascadingDrops(trial: () => void): void {
-    this.#drops = new CascadingDrops(this.#writer);
-    try {
-      trial();
-      this.#drops.check();
-    } finally {
-      this.#drops = null;
-    }
   }
 }
 
