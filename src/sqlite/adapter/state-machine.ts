@@ -309,7 +309,7 @@ export class Sqlite<Command, Result, Query, Answer>
       const stored = this.#state.library.read();
       if (stored === null) await this.#startEmpty();
       await this.migrator.positional?.remember(stored !== null);
-      if (!isRestart) this.migrator.checkSteps();
+      if (!isRestart) await this.migrator.checkSteps();
       return stored;
     } catch (cause) {
       if (classifyError(cause) !== 'damage') throw cause;

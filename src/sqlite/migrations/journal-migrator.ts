@@ -3,6 +3,7 @@ import type { Stamp } from '../../node/base/state-machine.ts';
 import { commandFormatIn, formatFor } from '../state/library-state.ts';
 import type { RunnableStep } from './run-step.ts';
 import { lacksStep, type StepRunner } from './step-runner.ts';
+import { editRefusal } from './steps/edits.ts';
 import {
   discardParts,
   encodeChange,
@@ -65,6 +66,24 @@ export class JournalMigrator {
   get survey(): Survey {
     this.#survey ??= journalSurvey(this.#facts, this.#member);
     return this.#survey;
+  }
+
+  /**
+   * An edited step never runs, so the application would rely on a schema that the database lacks. Only an edit since this
+   * member's last start is refused, so that one with which a cluster already runs does not stop it.
+   *
+   * @throws StateMachineFailed
+   */
+  async refuseEdits(): Promise<void> {
+    const { remembered } = this.#member;
+    const { edits } = this.survey.active.comparison;
+    await remembered.load();
+    const fresh = edits.filter(({ step }) => remembered.isNewEdit(step));
+    const edit = fresh.find(({ hasMoved }) => !hasMoved);
+    if (edit !== undefined)
+      throw editRefusal(edit.label, edit.step, 'its new text would never run', remembered.path);
+    if (fresh.length === 0) await remembered.rememberOwn();
+    this.#survey = null;
   }
 
   /** Tries the pending steps up to a version. */

@@ -81,9 +81,9 @@ export class Migrator implements MigrationHooks {
       : new PositionalMigrator(this.#settings, this.#runner, { format: library.format, version });
   }
 
-  /** @throws StateMachineFailed if a pending step can never succeed, or an edited one would be replayed. */
-  checkSteps(): void {
-    this.positional?.refuseEdits();
+  /** @throws StateMachineFailed if a pending step can never succeed, or an applied one was edited. */
+  async checkSteps(): Promise<void> {
+    await this.#current.refuseEdits();
     const { connect, hasSecondRules, steps } = this.#settings;
     const { expected, version } = this.#current.survey;
     const { pending, plan } = expected;

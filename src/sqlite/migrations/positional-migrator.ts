@@ -8,6 +8,7 @@ import { type OpenState, PROVISIONAL_STAMP } from '../state/open-state.ts';
 import { isDeferred, type PositionalFacts, positionalSurvey } from './positional-survey.ts';
 import { type RunnableStep, runStep } from './run-step.ts';
 import { lacksStep, type StepRunner } from './step-runner.ts';
+import { editRefusal } from './steps/edits.ts';
 import { areReadAlike } from './steps/steps.ts';
 import type { MemberSteps, Survey } from './survey.ts';
 
@@ -81,14 +82,10 @@ export class PositionalMigrator {
    * @throws StateMachineFailed
    */
   refuseEdits(): void {
-    const edited = this.survey.active.comparison.firstEdited;
-    if (edited === null) return;
-    throw new StateMachineFailed(
-      `migration ${edited} was edited after it had been applied, so a new or rebuilt replica would get other data than this one. ` +
-        'Restore its text, and put the change into a new migration. If the edit has no effect on the database, ' +
-        `delete ${this.#settings.remembered.path} and restart`,
-      { reason: 'migrate-failed' },
-    );
+    const [edit] = this.survey.active.comparison.edits;
+    if (edit === undefined) return;
+    const harm = 'a new or rebuilt replica would get other data than this one';
+    throw editRefusal(edit.label, edit.step, harm, this.#settings.remembered.path);
   }
 
   /**

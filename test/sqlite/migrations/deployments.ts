@@ -11,6 +11,7 @@ import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
 import { SqlFiles } from '../../../lab/world/simulated/service/sql-files.ts';
 import { SimulatedThread } from '../../../lab/world/simulated/service/thread.ts';
 import { pluginHook } from '../../../src/node/runtime/plugin.ts';
+import { statementsHashOf } from '../../../src/sqlite/migrations/steps/edits.ts';
 import { listOf, stepsInFolder } from '../../../src/sqlite/migrations/steps/folder.ts';
 import { leaderOf, membersOf } from '../../support/replicas.ts';
 import { sleepOn } from '../../support/waiting.ts';
@@ -21,6 +22,8 @@ type Release = Folder | SqlMigration[] | undefined;
 
 export const FIRST = 'CREATE TABLE runs (step)';
 export const step = (id: string | number) => `INSERT INTO runs VALUES ('${id}');\n`;
+export const accepted = (text: string) =>
+  `-- kontiki: accept edit ${statementsHashOf(text).slice(0, 8)}\n${text}`;
 export const stepsIn = (folder: Folder) =>
   stepsInFolder(Object.keys(folder), (name) => Buffer.from(folder[name]));
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Deployments, FIRST, type Folder, step } from './deployments.ts';
+import { accepted, Deployments, FIRST, type Folder, step } from './deployments.ts';
 
 interface File {
   readonly id: string;
@@ -10,8 +10,9 @@ interface File {
 const CHANGES = ['add', 'add', 'merge', 'merge', 'edit', 'rename', 'remove', 'rollback'] as const;
 const SEEDS = Array.from({ length: 12 * Number(process.env.KONTIKI_RUNS ?? 1) }, (_, at) => at + 1);
 
+/** Each text is accepted, because after a rollback any of them can be an edit of the applied one. */
 const folderOf = (files: readonly File[]): Folder =>
-  Object.fromEntries([['0_init.sql', FIRST], ...files.map(({ name, text }) => [name, text])]);
+  Object.fromEntries([['0_init.sql', FIRST], ...files.map(({ name, text }) => [name, accepted(text)])]);
 
 function nextRelease(releases: readonly File[][], random: Deployments['thread']['random']): File[] {
   const [files, serial] = [releases.at(-1), releases.length];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { listOf } from '../../../src/sqlite/migrations/steps/folder.ts';
 import { valuesOf } from '../database/sql-cluster.ts';
-import { Deployments, FIRST, type Folder, step, stepsIn } from './deployments.ts';
+import { accepted, Deployments, FIRST, type Folder, step, stepsIn } from './deployments.ts';
 
 const BASE = { '1_init.sql': FIRST, '3_cents.sql': step('cents') };
 const MERGED = { ...BASE, '2_coupons.sql': step('coupons') };
@@ -45,17 +45,16 @@ describe('with a journal', () => {
     alone(async (cluster) => {
       await cluster.deploy(BASE);
       await cluster.deploy({ '1_init.sql': FIRST, '4.sql': step('cents') });
-      await cluster.deploy({ '1_init.sql': FIRST, '4.sql': step('edited') });
-      await cluster.deploy({ '1_init.sql': FIRST, '5.sql': step('edited'), '6.sql': step('new') });
+      await cluster.deploy({ '1_init.sql': FIRST, '4.sql': accepted(step('edited')) });
+      await cluster.deploy({ '1_init.sql': FIRST, '5.sql': accepted(step('edited')), '6.sql': step('new') });
       expect(await cluster.runs()).toEqual(['cents', 'new']);
-      expect(cluster.messages[0]).toContain('migration 4.sql was edited');
     }));
 
   it('a file that is overwritten, and returns under the next number, does not run again', () =>
     alone(async (cluster) => {
       await cluster.deploy({ '1.sql': FIRST, '2.sql': step('a') });
-      await cluster.deploy({ '1.sql': FIRST, '2.sql': step('b') });
-      await cluster.deploy({ '1.sql': FIRST, '2.sql': step('b'), '3.sql': step('a') });
+      await cluster.deploy({ '1.sql': FIRST, '2.sql': accepted(step('b')) });
+      await cluster.deploy({ '1.sql': FIRST, '2.sql': accepted(step('b')), '3.sql': step('a') });
       expect(await cluster.runs()).toEqual(['a']);
       expect(cluster.status.obstacle).toContain('3.sql has the text that was applied as 2.sql');
       await cluster.deploy({ '1.sql': FIRST, '2.sql': step('a'), '3.sql': step('b') });

@@ -104,8 +104,14 @@ it('a member does not start with an edited step, until the text is restored or t
     expect(error.message).toMatch(/migration 2 was edited.* Restore its text.* delete .*migrations.json/);
   }
   expect(await deploy([FIRST, `\r\n${step('a')}`])).toEqual(['a']);
+  expect(await deploy([`  -- Runs.\n  ${FIRST};\n`, `${step('a')}/* Done. */`])).toEqual(['a']);
+  const { message } = await deploy([FIRST.replace('(', '( '), step('a')]).catch((thrown) => thrown);
+  const [line] = /-- kontiki: accept edit \w+/.exec(message);
+  await expect(deploy([`${line}\n${FIRST.replace('(', '(  ')}`, step('a')])).rejects.toThrow('1 was edited');
+  expect(await deploy([`${line}\n${FIRST.replace('(', '( ')}`, step('a')])).toEqual(['a']);
+  expect(await deploy([FIRST.replace('(', '( '), step('a')])).toEqual(['a']);
   rmSync(join(directory, 'migrations.json'));
-  expect(await deploy([FIRST, `-- Records a run.\n${step('a')}`])).toEqual(['a']);
+  expect(await deploy([FIRST, step('b')])).toEqual(['a']);
 });
 
 it('a member starts with a step that was edited while it was pending', async () => {

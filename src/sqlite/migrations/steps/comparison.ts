@@ -1,5 +1,6 @@
 import { doubtAboutSql, howToConfirm, isConfirmed, withoutConfirmation } from '../../files/doubtful-sql.ts';
 import { statementsOf, type Token } from '../../rules/sql-text.ts';
+import { isAccepted, statementsHashOf } from './edits.ts';
 import { identityOf, isBlank, isEdited, labelOf, type Step, type StepIdentity, stepOf } from './steps.ts';
 
 /** A step that the database has had. */
@@ -9,6 +10,14 @@ export interface AppliedStep {
   readonly sql?: string | null;
   /** True for a file that release 0.3.0 mistook for a migration. No member is expected to list it. */
   readonly isRetired?: boolean;
+}
+
+/** An applied step whose file has other statements now. */
+export interface Edit {
+  readonly label: string;
+  readonly step: Step;
+  /** Whether another step has the applied text, as after a renumbering. The `obstacle` then says what to do. */
+  readonly hasMoved: boolean;
 }
 
 const NAMES_SHOWN_MAX = 5;
@@ -43,7 +52,7 @@ export class Comparison {
     const unclearRename = this.#undoUnclearRenames(this.#matchBy(({ hash }) => hash));
     const replaced = this.#matchByPosition(
       ({ identities }, step) => step.name === null || identities.every(({ name }) => name === null),
-    ).filter((at) => this.#isEdited(at));
+    ).filter((at) => this.#isUnaccepted(at));
     this.pending = [...this.#unmatched].sort((a, b) => a - b);
     this.obstacle =
       unclearRename ??
@@ -67,16 +76,20 @@ export class Comparison {
     });
   }
 
-  /** The label of the first applied step whose file is readable and has another text now, or null. */
-  get firstEdited(): string | null {
-    const at = this.#applied.findIndex((_, one) => this.#isEdited(one) && !this.#fileOf(one)?.isUnreadable);
-    return at < 0 ? null : this.labelOf(at);
+  /** The applied steps whose files are readable, and have an edit that their author has not accepted. */
+  get edits(): Edit[] {
+    return this.#applied.flatMap(({ identities }, at) => {
+      const step = this.#fileOf(at);
+      if (step === undefined || step.isUnreadable || !this.#isUnaccepted(at)) return [];
+      const hasMoved = this.#steps.some((other) => other.hash === identities[0]?.hash && !isBlank(other));
+      return { label: this.labelOf(at), step, hasMoved: hasMoved && this.obstacle !== null };
+    });
   }
 
   get warnings(): string[] {
     const warnings = this.#applied.flatMap((_, at) => {
       const step = this.#fileOf(at);
-      if (step === undefined || !this.#isEdited(at)) return [];
+      if (step === undefined || !this.#isUnaccepted(at)) return [];
       if (step.isUnreadable) return `the applied migration ${labelOf(step, at)} ${step.refusal}`;
       return `migration ${labelOf(step, at)} was edited after it had been applied, and its new text does not run: put the change into a new migration`;
     });
@@ -100,8 +113,13 @@ export class Comparison {
   }
 
   #isEdited(at: number): boolean {
-    const [step, ran] = [this.#fileOf(at), this.#applied[at]?.identities[0]];
-    return step !== undefined && ran !== undefined && isEdited(step, ran);
+    const [step, ran, sql] = [this.#fileOf(at), this.#applied[at]?.identities[0], this.#applied[at]?.sql];
+    if (step === undefined || ran === undefined || !isEdited(step, ran)) return false;
+    return typeof sql !== 'string' || statementsHashOf(sql) !== statementsHashOf(step.body);
+  }
+
+  #isUnaccepted(at: number): boolean {
+    return this.#isEdited(at) && !isAccepted(this.#fileOf(at) as Step);
   }
 
   #lastNameOf(at: number): string | null {

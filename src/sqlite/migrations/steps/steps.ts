@@ -37,7 +37,12 @@ export interface StepList {
 export function stepOf(name: string | null, body: SqlMigration, refusal: string | null = null): Step {
   if (typeof body !== 'string')
     return { name, body, refusal, hash: 'function', sourceHash: sha256Of(String(body)) };
-  return { name, body, refusal, hash: sha256Of(body.replace(/\r\n?/g, '\n').trim()) };
+  return { name, body, refusal, hash: sha256Of(plainTextOf(body)) };
+}
+
+/** Editors and version control change line ends, and the space around a text. */
+export function plainTextOf(sql: string): string {
+  return sql.replace(/\r\n?/g, '\n').trim();
 }
 
 export function identityOf({ name, hash, sourceHash }: StepIdentity): StepIdentity {
