@@ -399,7 +399,8 @@ export class RaftNode<Command, Result, Query, Answer>
   /**
    * Compares all members at one log index, and resolves with the verdict. Works on any replica. Each member calls
    * its `digest()` hook or, without one, takes a snapshot. If a member has not answered within `timeoutMs`
-   * (default: `requestTimeoutMs`), the verdict is `unknown`, or `diverged` if others differ.
+   * (default: `requestTimeoutMs`), the verdict is `unknown`, or `diverged` if others differ. It is never `agreed` for a
+   * state machine that has neither `digest()` nor `snapshot()`.
    *
    * @throws ReadFailed if the call is aborted.
    * @throws Closed if the node is closed.

@@ -211,7 +211,8 @@ the contents. In a service, it checks every group unless --group names one.
   kontiki check --group sql
 
 Members compare the digest() of their state machines or, without that hook,
-their snapshots. If they differ, use \`kontiki repair\`.
+their snapshots. With neither, the check cannot pass. If the members differ,
+use \`kontiki repair\`.
 ${connectionHelp}
 
 Exit codes:

@@ -139,12 +139,11 @@ export class Checks {
     if (peers.length === 0) return 'the storage is being reopened';
     const { own } = comparison;
     if (own.to < index) return `the check entry ${index} was not applied in time`;
-    const others = peers.filter(({ view }) => {
-      if (view === undefined) return true;
-      return own.kind === 'none'
-        ? view.evidence.kind !== 'none'
-        : own.hasSameState(view.evidence, index) !== true;
-    });
+    if (own.kind === 'none')
+      return 'only the refusals could be compared, and not the states; give the state machine snapshot() or a digest() hook';
+    const others = peers.filter(
+      ({ view }) => view === undefined || own.hasSameState(view.evidence, index) !== true,
+    );
     if (others.length === 0) return null;
     return `the state after entry ${index} could not be compared with ${idsOf(others).join(', ')}; check again`;
   }

@@ -280,12 +280,23 @@ describe('checkConsistency', () => {
       expect(await leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
     }));
 
-  it('is unknown without a quorum if there is neither a digest nor a snapshot', () => {
+  it('is unknown if there is neither a digest nor a snapshot, and leaves the standing verdict', () => {
     const cluster = new Ledgers(() => Object.assign(new Ledger(), { snapshot: undefined as never }));
     return cluster.run({}, async (leader) => {
-      expect(await leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
+      expect(await leader.checkConsistency()).toMatchObject({
+        verdict: 'unknown',
+        reason: expect.stringContaining('give the state machine snapshot() or a digest() hook'),
+      });
+      expect(leader.status().consistency.verdict).toBe('agreed');
       cluster.partition([leader]);
       expect(await leader.checkConsistency({ timeoutMs: 100 })).toMatchObject({ verdict: 'unknown' });
+    });
+  });
+
+  it('is agreed if there is a digest but no snapshot', () => {
+    const cluster = new Ledgers(() => Object.assign(new DigestedLedger(), { snapshot: undefined as never }));
+    return cluster.run({}, async (leader) => {
+      expect(await leader.checkConsistency()).toMatchObject({ verdict: 'agreed' });
     });
   });
 
