@@ -92,3 +92,25 @@ export function boundsOf(selector: KeySelector): Bounds {
     'to' in selector ? checkedText('to', selector.to) : null,
   ];
 }
+
+/**
+ * Checks and joins the arguments of a call whose options may be in its selector or after it. An option after the selector takes
+ * precedence, unless it is undefined.
+ */
+export function joinOptions<Joined extends KeySelector>(
+  selector: Joined,
+  options: Omit<Joined, keyof KeySelector>,
+  known: readonly string[],
+): Joined {
+  const names = [...SELECTOR_OPTIONS, ...known];
+  checkOptions(selector, names);
+  checkOptions(options, known);
+  const joined: Record<string, unknown> = {};
+  // A spread would lose an inherited bound, and so select every key.
+  for (const name of names) if (name in selector) joined[name] = Reflect.get(selector, name);
+  for (const name of known) {
+    const value: unknown = Reflect.get(options, name);
+    if (value !== undefined) joined[name] = value;
+  }
+  return joined as Joined;
+}

@@ -8,11 +8,11 @@ import {
   checkOptions,
   checkWait,
   invalid,
+  joinOptions,
   type KeySelector,
   type OriginOptions,
   READ_OPTIONS,
   REQUEST_OPTIONS,
-  SELECTOR_OPTIONS,
 } from './arguments.ts';
 import { type Connection, type Pin, unpinned, wasForeign } from './connection.ts';
 import { CoordinationRefused } from './errors.ts';
@@ -85,8 +85,8 @@ export interface UpdateOptions extends RequestOptions, Pick<WriteOptions, 'ifLoc
 type Updater<Value> = (value: Value | undefined) => Value | undefined | PromiseLike<Value | undefined>;
 
 const GET_OPTIONS = [...READ_OPTIONS, 'revision', 'clusterId'];
-const LIST_OPTIONS = [...GET_OPTIONS, ...SELECTOR_OPTIONS];
-const RANGE_OPTIONS = [...LIST_OPTIONS, 'limit'];
+const RANGE_OPTIONS = [...GET_OPTIONS, 'limit'];
+const WATCH_OPTIONS = [...REQUEST_OPTIONS, 'fromRevision', 'initial', 'clusterId'];
 const TRANSACTION_OPTIONS = [...REQUEST_OPTIONS, 'clusterId'];
 const WRITE_OPTIONS = [...TRANSACTION_OPTIONS, 'ifRevision', 'ifLock', 'previous'];
 const PUT_OPTIONS = [...WRITE_OPTIONS, 'lease'];
@@ -133,9 +133,12 @@ export class KeyValueStore<Value> {
    *
    * @throws Compacted if `revision` is no longer in the history, or is from another cluster.
    */
-  async range(options: RangeOptions = {}): Promise<Page<Value>> {
-    checkOptions(options, RANGE_OPTIONS);
-    return this.#range(options, unpinned(), new ListWeight(this.#connection.cluster));
+  async range(
+    selector: RangeOptions = {},
+    options: Omit<RangeOptions, keyof KeySelector> = {},
+  ): Promise<Page<Value>> {
+    const joined = joinOptions(selector, options, RANGE_OPTIONS);
+    return this.#range(joined, unpinned(), new ListWeight(this.#connection.cluster));
   }
 
   /**
@@ -144,9 +147,9 @@ export class KeyValueStore<Value> {
    * @throws Compacted if `revision` is no longer in the history, or the cluster changes before the last page is read.
    * @throws ReadFailed on a member, if the entries weigh more than `requestWeightMax`. Read them with `range` then.
    */
-  async list(options: KeySelector & GetOptions = {}): Promise<Listing<Value>> {
-    checkOptions(options, LIST_OPTIONS);
-    return this.#list(options, unpinned(), new ListWeight(this.#connection.cluster));
+  async list(selector: KeySelector & GetOptions = {}, options: GetOptions = {}): Promise<Listing<Value>> {
+    const joined = joinOptions(selector, options, GET_OPTIONS);
+    return this.#list(joined, unpinned(), new ListWeight(this.#connection.cluster));
   }
 
   /** Sets a key. `previous` is null unless the option of that name is set and the key existed. */
@@ -241,8 +244,9 @@ export class KeyValueStore<Value> {
   }
 
   /** Follows the changes of the selected keys, in order and without gaps or duplicates. */
-  watch(options: WatchOptions = {}): Watch<Value> {
-    return new Watch(this.#connection, options, (listOptions, pin) => this.#list(listOptions, pin));
+  watch(selector: WatchOptions = {}, options: Omit<WatchOptions, keyof KeySelector> = {}): Watch<Value> {
+    const joined = joinOptions(selector, options, WATCH_OPTIONS);
+    return new Watch(this.#connection, joined, (listOptions, pin) => this.#list(listOptions, pin));
   }
 
   /**

@@ -4,9 +4,9 @@ import {
   checkedText,
   checkOptions,
   invalid,
+  joinOptions,
   type KeySelector,
   READ_OPTIONS,
-  SELECTOR_OPTIONS,
 } from './arguments.ts';
 import { type Connection, type Pin, unpinned } from './connection.ts';
 import type { Hold } from './held-locks.ts';
@@ -106,11 +106,14 @@ export class Locks {
    * Lists the selected locks and elections that have requests, in the order of their names. A list with more than
    * 10,000 requests or 4 MiB of names takes several reads, so its parts can reflect different moments.
    */
-  async list(options: KeySelector & ReadOptions = {}): Promise<(LockQueue & { readonly name: string })[]> {
-    checkOptions(options, [...SELECTOR_OPTIONS, ...READ_OPTIONS]);
-    const [first, to] = boundsOf(options);
+  async list(
+    selector: KeySelector & ReadOptions = {},
+    options: ReadOptions = {},
+  ): Promise<(LockQueue & { readonly name: string })[]> {
+    const joined = joinOptions(selector, options, READ_OPTIONS);
+    const [first, to] = boundsOf(joined);
     const locks: NamedQueue[] = [];
-    const remaining = await this.#afterOwnChanges(options);
+    const remaining = await this.#afterOwnChanges(joined);
     const [holds, pin] = [this.#runner.holds.all(), unpinned()];
     for (let from = first; ; from = successor(locks.at(-1)?.name ?? from)) {
       this.#connection.refuseWhenClosed();

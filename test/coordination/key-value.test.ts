@@ -354,3 +354,51 @@ it('other options may be undefined, and so may a value that is compared', async 
     succeeded: true,
   });
 });
+
+describe('options after a selector', () => {
+  async function store() {
+    const cluster = await Cluster.ready(['n1']);
+    const { kv, locks } = cluster.user('n1').coordinator;
+    await cluster.settle(kv.put('other', 0));
+    await cluster.settle(kv.put('flags/a', 'old'));
+    const { revision } = await cluster.settle(kv.put('flags/b', 'old'));
+    await cluster.settle(kv.put('flags/a', 'new'));
+    const valuesOf = async (read: Promise<{ entries: readonly { value: unknown }[] }>) =>
+      (await cluster.settle(read)).entries.map(({ value }) => value);
+    return { cluster, kv, locks, revision, valuesOf };
+  }
+  const prefix = 'flags/';
+
+  it('take effect in list, range, watch and locks.list', async () => {
+    const { cluster, kv, locks, revision, valuesOf } = await store();
+    expect(await valuesOf(kv.list({ prefix }, { revision }))).toEqual(['old', 'old']);
+    expect(await valuesOf(kv.range({ prefix }, { revision, limit: 1 }))).toEqual(['old']);
+    using watch = kv.watch({ prefix }, { initial: true });
+    const first = await cluster.settle(watch[Symbol.asyncIterator]().next());
+    expect(first.value).toMatchObject({ key: 'flags/a', value: 'new' });
+    const signal = AbortSignal.abort();
+    await expect(cluster.settle(locks.list({ prefix }, { signal }))).rejects.toMatchObject({
+      reason: 'aborted',
+    });
+  });
+
+  it('replace those in the selector, unless they are undefined', async () => {
+    const { kv, revision, valuesOf } = await store();
+    const selector = { prefix, revision, limit: 1 };
+    expect(await valuesOf(kv.range(selector, { limit: 2, revision: undefined }))).toEqual(['old', 'old']);
+  });
+
+  it('keep a bound that the selector inherits', async () => {
+    const { kv, valuesOf } = await store();
+    expect(await valuesOf(kv.list(Object.create({ prefix }), {}))).toEqual(['new', 'old']);
+  });
+
+  it('are refused if they are unknown, or are a second selector', async () => {
+    const { kv, locks } = await store();
+    for (const options of [{ revison: 2 }, { prefix }] as never[]) {
+      for (const read of [kv.list({}, options), kv.range({}, options), locks.list({}, options)])
+        await expect(read).rejects.toThrow('no such option');
+      expect(() => kv.watch({}, options)).toThrow('no such option');
+    }
+  });
+});

@@ -4,14 +4,7 @@ import { sharesEvents } from '../../common/subscriptions/event-decoder.ts';
 import type { Delivery, ReadOptions, Subscription } from '../../index.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { Slices } from '../../platform/slices.ts';
-import {
-  boundsOf,
-  checkOptions,
-  invalid,
-  type KeySelector,
-  type OriginOptions,
-  SELECTOR_OPTIONS,
-} from '../arguments.ts';
+import { boundsOf, invalid, type KeySelector, type OriginOptions } from '../arguments.ts';
 import {
   type Connection,
   cursorOf,
@@ -80,14 +73,6 @@ export class Watch<Value> implements AsyncIterable<Change<Value>>, Disposable {
   #pendingEvent: Promise<NextEvent> | null = null;
 
   constructor(connection: Connection, options: WatchOptions, list: List<Value>) {
-    checkOptions(options, [
-      ...SELECTOR_OPTIONS,
-      'fromRevision',
-      'initial',
-      'signal',
-      'timeoutMs',
-      'clusterId',
-    ]);
     const { fromRevision, initial, signal, timeoutMs, clusterId, ...selector } = options;
     if (fromRevision !== undefined && (!Number.isSafeInteger(fromRevision) || fromRevision < 1 || initial))
       invalid('fromRevision: expected a positive integer, and not together with `initial`');
