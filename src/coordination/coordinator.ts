@@ -8,6 +8,7 @@ import { processName } from '../platform/system/node-machine.ts';
 import { checkedText, checkOptions, invalid, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
 import { Connection, type CoordinationCluster, checkCluster, unpinned } from './connection.ts';
 import { Elections } from './elections.ts';
+import { CoordinationRefused } from './errors.ts';
 import { JOB_STEPS_MAX, JobPacer } from './jobs/job-pacer.ts';
 import { JobRequests } from './jobs/job-requests.ts';
 import type { JobRunner } from './jobs/job-runner.ts';
@@ -168,12 +169,27 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
   /**
    * Raises revisions, tokens and lease ids by `by`, as a restore does, and resolves with the new revision. Use it in an
    * empty cluster that replaces another. Reads and watches from earlier revisions then fail with `Compacted`.
+   *
+   * @throws CoordinationRefused with the reason `invalid` if `by` exceeds 10¹⁴, or the revision would exceed 4 × 10¹⁵.
    */
   async jump(by: number, options: RequestOptions = {}): Promise<number> {
     checkOptions(options, REQUEST_OPTIONS);
     this.#connection.refuseWhenClosed();
-    const pin = unpinned();
-    const revision = await this.#connection.propose(['jump', by], options, pin);
+    const [{ clock }, { timeoutMs, signal }, pin] = [this.#connection, options, unpinned()];
+    const begunAt = clock.now();
+    // Old entries must replay as they did, so the state machine cannot make this check.
+    const [current] = await this.#connection.read(
+      ['revision'],
+      { timeoutMs, signal, consistency: 'linearizable' },
+      pin,
+    );
+    if (by > LIMITS.jumpedRevision - current)
+      throw new CoordinationRefused(
+        'invalid',
+        `jump: the revision is ${current}, and may rise only to ${LIMITS.jumpedRevision}, because restores need the numbers above that`,
+      );
+    const remainingMs = timeoutMs && Math.max(1, timeoutMs - (clock.now() - begunAt));
+    const revision = await this.#connection.propose(['jump', by], { timeoutMs: remainingMs, signal }, pin);
     this.#connection.origins.note(revision, pin.clusterId);
     return revision;
   }

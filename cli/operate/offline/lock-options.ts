@@ -13,8 +13,8 @@ interface LockArguments {
 }
 
 export function lockOptionProblems({ tokenFloor: text = 'date' }: LockArguments): string[] {
-  if (text === 'date' || (/^\d{1,16}$/.test(text) && Number(text) < 2 ** 52)) return [];
-  return [invalidOption('--token-floor', text, 'a whole number below 2^52, or the word date')];
+  if (text === 'date' || (/^\d{1,16}$/.test(text) && Number(text) < 2 ** 53)) return [];
+  return [invalidOption('--token-floor', text, 'a whole number below 2^53, or the word date')];
 }
 
 export function floorOptionsOf(args: LockArguments, env: CliEnvironment, signal: AbortSignal): FloorOptions {

@@ -48,7 +48,9 @@ export async function withTokenFloor(
   const { lastToken, lastIndex, revision } = replayed;
   const tokenFloor = options.tokenFloor ?? floorAt(Math.floor(platform.clock.wall()), replayed, takenAt);
   // A jump raises the revision by as much as the tokens.
-  const highest = FLOOR_LIMIT - 1 - Math.max(0, revision - lastToken);
+  const highestByJumps = FLOOR_LIMIT - 1 - Math.max(0, revision - lastToken);
+  // Concurrent jumps, or those of a 0.12.0 client, can leave no room. The state machine does not limit the jump of `endLeases`.
+  const highest = Math.max(highestByJumps, replayed.isTimed ? lastToken + LIMITS.jump - 1 : 0);
   if (!Number.isSafeInteger(tokenFloor) || tokenFloor <= lastToken || tokenFloor > highest) {
     const source = options.tokenFloor === undefined ? `. Correct this machine's clock, or ${OVERRIDE}` : '';
     throw new RecoveryRefused(
@@ -61,7 +63,11 @@ export async function withTokenFloor(
   signal?.throwIfAborted();
   async function* entries(bootstrap: ClusterBootstrap): AsyncGenerator<readonly Entry[]> {
     yield* state.entries(bootstrap);
-    const records = [...jumpsBy(tokenFloor - lastToken), ...endLeases(replayed, bootstrap.clusterId)];
+    const { clusterId } = bootstrap;
+    const records =
+      tokenFloor <= highestByJumps
+        ? [...jumpsBy(tokenFloor - lastToken), ...endLeases(replayed, clusterId, 1)]
+        : endLeases(replayed, clusterId, tokenFloor - lastToken + 1);
     yield records.map((record, at) => ({ ...record, index: lastIndex + 1 + at, term: state.term }));
   }
   return { state: { ...state, term: state.term + 1, entries }, tokenFloor };
@@ -95,12 +101,16 @@ const command = (...value: CoordinationCommand): CommandProposal => ({
 
 /**
  * The first time record of a new cluster ends all leases, and adds `restoreJump` to the tokens. Left to the first leader,
- * it would put them days ahead of the date, and so above the floor of the next restore. Here it adds only 1.
+ * it would put them days ahead of the date, and so above the floor of the next restore. Here it adds only `distance`.
  */
-function endLeases({ isTimed, restoreJump }: Replayed, cluster: ClusterId): CommandProposal[] {
+function endLeases(
+  { isTimed, restoreJump }: Replayed,
+  cluster: ClusterId,
+  distance: number,
+): CommandProposal[] {
   if (!isTimed) return [];
   return [
-    command('configure', { restoreJump: 1 }),
+    command('configure', { restoreJump: distance }),
     { kind: 'session', payload: encodeTimeRecord({ elapsedMs: 0, settings: { cluster, streams: [] } }) },
     command('configure', { restoreJump }),
   ];

@@ -104,6 +104,25 @@ describe.each(['restore', 'recover'])('%s of one group', (command) => {
   });
 });
 
+it('a backup whose revision has reached the limit of jumps is restored, and so is a backup of the result', async () => {
+  let source = await run(newPath(), released, async (coordinator) => {
+    const { revision } = await coordinator.status();
+    // Each of these calls reads the revision before any of them has raised it.
+    const steps = [...Array(45).fill(1e14), 2 ** 52 - 45e14 - revision];
+    return Math.max(...(await Promise.all(steps.map((by) => coordinator.jump(by)))));
+  });
+  expect(source.result).toBe(2 ** 52);
+  for (const floor of [2 ** 52 + 1e12, 2 ** 52 + 2e12]) {
+    const { code, err, directory } = await create('restore', source, '--token-floor', String(floor));
+    expect(code, err).toBe(0);
+    source = await run(directory, async (coordinator) => {
+      expect((await coordinator.status()).settings.restoreJump).toBe(1e12);
+      return released(coordinator);
+    });
+    expect(source.result).toBe(floor + 2);
+  }
+});
+
 it('the long lease of a resting job does not count as a lock', async () => {
   const source = await run(newPath(), async ({ jobs, locks, leases }) => {
     jobs.schedule('report', '0 0 29 2 *', () => {});
