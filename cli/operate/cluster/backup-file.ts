@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { link, lstat, open, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { nullWhenMissing } from '../../../src/platform/disk.ts';
+import { excludeFromGit } from '../../../src/platform/files/git-exclude.ts';
 import { codeOf } from '../../../src/platform/thrown-value.ts';
 import { replaceBackup } from '../../../src/service/backup/save-file.ts';
 import type { BackupHeader } from '../../../src/storage/backup-format.ts';
@@ -27,6 +28,13 @@ export interface SavedBackup extends SavedGroup {
 /** Many programs take `-` for standard output, so a pipe after the command would silently get no data. */
 export const DASH_AS_FILE = '-: this command cannot write to standard output, so name a file';
 
+interface BackupTarget {
+  readonly path: string;
+  readonly overwrite: boolean;
+  /** Whether the command deletes the file before it ends. */
+  readonly isTemporary?: boolean;
+}
+
 /** Stores a backup. It can be called once. */
 export type SaveBackup = (chunks: AsyncIterable<Uint8Array>) => Promise<SavedBackup>;
 
@@ -38,7 +46,7 @@ export type SaveBackup = (chunks: AsyncIterable<Uint8Array>) => Promise<SavedBac
  * @throws FileRefused before `work` is called, if the file cannot be created.
  */
 export async function withBackupFile<T>(
-  { path, overwrite }: { readonly path: string; readonly overwrite: boolean },
+  { path, overwrite, isTemporary = false }: BackupTarget,
   { output, signal }: Pick<ClusterContext, 'output' | 'signal'>,
   work: (save: SaveBackup) => Promise<T>,
 ): Promise<T> {
@@ -81,6 +89,7 @@ export async function withBackupFile<T>(
       const saved = await withBackupGroups(disk, temporary, signal, async (found) => found).catch(fail);
       const warn = (message: string): void => output.note(`Warning: ${message}.`);
       await (overwrite ? replaceBackup({ temporary, path }, warn) : publish(temporary, path)).catch(fail);
+      if (!isTemporary) await excludeFromGit(path, warn);
       await disk.syncDirectory(dirname(path)).catch((cause: unknown) => {
         const message = `${path} was written, but may not survive a power cut: ${messageOf(cause)}`;
         throw new CommandFailed('KONTIKI_BACKUP_FAILED', message, { reason: 'not-saved', cause });

@@ -3,8 +3,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { writeNewService } from '../../../src/service/backup/new-service.ts';
 import { loadDriver } from '../../../src/sqlite/database/driver-module.ts';
-import { importWith } from '../../../src/sqlite/database/files.ts';
-import { exportDatabase } from '../../../src/sqlite/index.ts';
+import { exportWith, importWith } from '../../../src/sqlite/database/files.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
 import { openBackup, readLayout } from '../../../src/storage/offline/backup-file.ts';
@@ -67,8 +66,8 @@ export async function sqlExportCommand(
   if (out === '-') problems.push(DASH_AS_FILE);
   if (problems.length > 0) return refuse(env, 'sql-export', problems, 'created');
   const exportFrom = async (path: string, signal: AbortSignal): Promise<ExitCode> => {
-    await exportDatabase({ backup: path, out, driver, signal });
     const output = new Output(env, args.json === true);
+    await exportWith({ backup: path, out, driver, signal }, (message) => output.note(`Warning: ${message}.`));
     output.result({ file: out }, [`Wrote ${out}.`]);
     return exitCode.ok;
   };
@@ -80,7 +79,9 @@ export async function sqlExportCommand(
   return adminCommand('sql-export', args, env, async (admin, context) => {
     const [path, { signal }] = [`${out}.${randomUUID()}.backup`, context];
     try {
-      await withBackupFile({ path, overwrite: false }, context, (save) => save(admin.backup({ signal })));
+      await withBackupFile({ path, overwrite: false, isTemporary: true }, context, (save) =>
+        save(admin.backup({ signal })),
+      );
       return await exportFrom(path, signal);
     } catch (error) {
       throw error instanceof RecoveryRefused ? new InvalidInput(error.message) : error;

@@ -1,6 +1,7 @@
 import { lstat, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { nullWhenMissing } from '../../platform/disk.ts';
+import { excludeFromGit } from '../../platform/files/git-exclude.ts';
 import { nodeDisk } from '../../platform/files/node-disk.ts';
 import { labHooks } from '../../platform/lab-hooks.ts';
 import { randomHex } from '../../platform/system/node-random.ts';
@@ -28,6 +29,7 @@ export async function saveBackupFile(
     await file.close();
     await withBackupGroups(disk, temporary, signal, async () => {});
     await replaceBackup({ temporary, path }, warn);
+    await excludeFromGit(path, warn);
     await disk.syncDirectory(dirname(path));
   } finally {
     await file.close().catch(() => {});
@@ -52,6 +54,7 @@ export async function replaceBackup(
       await rename(path, kept);
       warn(`${path} ${why}, so it was moved to ${kept}. Give each backup a name of its own`);
       await nodeDisk().syncDirectory(dirname(path));
+      await excludeFromGit(kept, warn);
     }
   }
   await rename(temporary, path);

@@ -4,6 +4,7 @@ import { basename, dirname } from 'node:path';
 import { withSnapshotHead } from '../../node/snapshots/snapshot-head.ts';
 import { sha256 } from '../../platform/bytes/digest.ts';
 import type { Disk } from '../../platform/disk.ts';
+import { excludeFromGit } from '../../platform/files/git-exclude.ts';
 import { copyUnchanged } from '../../platform/files/node-file-probes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { nodeStoragePlatform } from '../../storage/disk/storage-platform.ts';
@@ -152,11 +153,19 @@ export async function importWith(
 
 /**
  * Writes the database in a backup of `sqlDatabase` or `sqliteStateMachine` as a plain file without Kontiki's tables.
- * Its `user_version` is the number of migrations that it has had.
+ * Its `user_version` is the number of migrations that it has had. In a git work tree, it is listed in `.git/info/exclude`.
  *
  * @throws RecoveryRefused if `out` exists, or the backup is damaged or of another state machine.
  */
-export async function exportDatabase({ backup, out, driver, signal }: ExportOptions): Promise<void> {
+export function exportDatabase(options: ExportOptions): Promise<void> {
+  return exportWith(options, () => {});
+}
+
+/** Like `exportDatabase`, for a caller that can show warnings. */
+export async function exportWith(
+  { backup, out, driver, signal }: ExportOptions,
+  warn: (message: string) => void,
+): Promise<void> {
   const [connect, { disk, random }] = [loadDriver(driver ?? DEFAULT_DRIVER), nodeStoragePlatform()];
   const create = (path: string): ReturnType<Disk['open']> =>
     disk.open(path, { create: true, exclusive: true });
@@ -205,6 +214,7 @@ export async function exportDatabase({ backup, out, driver, signal }: ExportOpti
   } finally {
     await removeFolder(disk, scratch);
   }
+  await excludeFromGit(out, warn);
 }
 
 const OWN_OBJECTS = "SELECT name FROM sqlite_schema WHERE lower(name) GLOB 'kontiki_*'";
