@@ -77,7 +77,7 @@ export interface Backend {
   append(blocks: readonly SealedBlock[], whileSyncing?: () => void): Promise<BlockLocation[]>;
   /** Reads the current bytes of one block, without verifying them. */
   read(location: BlockLocation): Promise<Buffer>;
-  /** Reads several blocks of one group, given in log order, with as few reads as are worthwhile. */
+  /** Reads several blocks of one group, given in log order, with as few reads as are worthwhile. An unreadable one may be empty. */
   readTogether(locations: readonly BlockLocation[]): Promise<Buffer[]>;
   /**
    * Records that a log block was found damaged, so that the next startup reads and verifies the stored data

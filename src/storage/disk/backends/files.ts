@@ -8,7 +8,6 @@ import type { StoredBlock } from '../log/stored-block.ts';
 import type { PackedList } from '../packed-list.ts';
 import type { Backend, BlockLocation, PinnedFile, Scan, ScannedBlock, ScanOptions } from './backend.ts';
 import { scannedBlocks } from './block-rows.ts';
-import { nearbyExtents } from './nearby-extents.ts';
 import { SegmentBytes } from './segment-bytes.ts';
 import {
   asLost,
@@ -20,6 +19,7 @@ import {
 } from './segment-index.ts';
 import { type SegmentScan, scanSegment } from './segment-scan.ts';
 import { DroppedGroups, SegmentUsers } from './segment-users.ts';
+import { SharedReads } from './shared-reads.ts';
 import { StrayBytes } from './stray-bytes.ts';
 import { retryOnIoError } from './unreadable.ts';
 
@@ -93,6 +93,7 @@ export class FilesBackend implements Backend {
    */
   readonly #reverified: string[] = [];
   readonly #dropped = new DroppedGroups();
+  readonly #sharedReads = new SharedReads((location) => this.read(location));
   /** The pending `close` calls of deleted segment files. */
   readonly #closing = new Set<Promise<void>>();
   /**
@@ -208,14 +209,8 @@ export class FilesBackend implements Backend {
     }
   }
 
-  async readTogether(locations: readonly BlockLocation[]): Promise<Buffer[]> {
-    const blocks: Buffer[] = [];
-    for (const { span, parts } of nearbyExtents(locations)) {
-      const bytes = await this.read(span);
-      for (const { offset, length } of parts)
-        blocks.push(bytes.subarray(offset - span.offset, offset - span.offset + length));
-    }
-    return blocks;
+  readTogether(locations: readonly BlockLocation[]): Promise<Buffer[]> {
+    return this.#sharedReads.fetch(locations);
   }
 
   async flagDamaged(location: BlockLocation): Promise<void> {
