@@ -18,10 +18,10 @@ export async function freeAddresses(count: number): Promise<string[]> {
   return (await freePorts(count)).map((port) => `127.0.0.1:${port}`);
 }
 
-/** With `listen`, a standalone member makes no secret, so no release pays for TLS. */
+/** With `insecure`, a standalone member makes no secret, so no release pays for TLS. */
 async function standalone(directory: string): Promise<ServiceOptions> {
   const [listen] = (await freeAddresses(1)) as [string];
-  return { directory, listen, allowStandalone: true };
+  return { directory, listen, insecure: true, allowStandalone: true };
 }
 
 /** Starts a standalone member with the definition, in this process. The caller closes it. */

@@ -73,12 +73,12 @@ describe('a standalone member', () => {
     expect(readFileSync(join(directory, 'connection.json'), 'utf8')).not.toContain('secret');
   });
 
-  it('has its secret on a fixed port too', async () => {
+  it.each(['127.0.0.1', '0.0.0.0'])('has its secret on a fixed port of %s too', async (host) => {
     const { file, start, kontiki } = standalone();
-    const listen = (await endpointsOf('a'))[0].slice(2);
-    await start({ listen });
-    await expect(leaderAt(listen)).rejects.toMatchObject({ reason: 'not-trusted' });
-    await leaderAt(listen, readFileSync(file, 'utf8'));
+    const address = (await endpointsOf('a'))[0].slice(2);
+    await start({ listen: address.replace('127.0.0.1', host) });
+    await expect(leaderAt(address)).rejects.toMatchObject({ reason: 'not-trusted' });
+    await leaderAt(address, readFileSync(file, 'utf8'));
     expect(await kontiki({}, 'status')).toMatchObject({ code: 0 });
   });
 

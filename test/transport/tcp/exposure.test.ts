@@ -37,11 +37,13 @@ const openers: Record<string, (options: Options) => Promise<{ close(): Promise<v
   service: (options) => started({ ...options, thread: 'main', waitUntilReady: false }),
 };
 
-describe.each(Object.entries(openers))('a %s', (_, open) => {
+describe.each(Object.entries(openers))('a %s', (kind, open) => {
   it('is refused beyond the loopback without credentials, and leaves its port free', async () => {
-    const listen = `0.0.0.0:${(await freePorts(1))[0]}`;
-    await expect(open({ listen })).rejects.toThrow(REFUSAL);
-    await (await open({ listen, secret: SECRET })).close();
+    const [port] = await freePorts(1);
+    const listen = `0.0.0.0:${port}`;
+    const place = kind === 'service' && { id: 'a', endpoints: `a=127.0.0.1:${port}` };
+    await expect(open({ ...place, listen })).rejects.toThrow(REFUSAL);
+    await (await open({ ...place, listen, secret: SECRET })).close();
   });
 
   it.each([
