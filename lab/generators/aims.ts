@@ -163,13 +163,33 @@ export const atTrials: Aim = (random) => ({
 });
 
 /** One entry can grant only one lock, and a client's reads and commands wait for a new leader. */
-export const atLockQueues: Aim = (random, { workload }) => ({
+const atLockQueues: Aim = (random, { workload }) => ({
   workload: {
     coordination: { ...Object(workload.coordination), clients: 1, members: 1, 'entry-work-max': 1 },
   },
   duration: 6,
   steps: [[random.integer(1_000, 4_000), 400, { crash: pick(random, ['leader', 'all']) }]],
 });
+
+/** The disks keep room for the log, but not for the snapshots of the keys that become due. */
+const atSnapshotsWithoutRoom: Aim = (random) => ({
+  cluster: { snapshots: { entries: random.integer(5, 20) } },
+  duration: 6,
+  steps: [
+    [
+      random.integer(500, 1_500),
+      3_000,
+      {
+        disk: {
+          on: pick(random, ['all', 'all', 'leader', 'one follower']),
+          full: `${random.integer(80, 140)}KiB`,
+        },
+      },
+    ],
+  ],
+});
+
+export const atCoordination = oneOf(atLockQueues, atLockQueues, atSnapshotsWithoutRoom);
 
 /** Requests pile up on a leader that is cut off. */
 export const atRequestLimits: Aim = (random) => ({

@@ -126,7 +126,7 @@ export function withFailingSnapshots(storage: Storage, faults: { failures: numbe
           write: async (at, chunks, expected) => {
             if (faults.failures === 0) return snapshots.write(at, chunks, expected);
             faults.failures -= 1;
-            throw new Error('no space left on device');
+            throw new Error('input/output error');
           },
         }),
       });

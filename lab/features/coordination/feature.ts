@@ -1,4 +1,4 @@
-import { atLockQueues } from '../../generators/aims.ts';
+import { atCoordination } from '../../generators/aims.ts';
 import { firstGroup } from '../../world/simulated/program.ts';
 import type { Feature } from '../contract.ts';
 import { coordinationCheckers } from './checkers/coordination-checkers.ts';
@@ -22,7 +22,7 @@ export const coordinationFeature: Feature = {
   isUsed: ({ workload }) => 'coordination' in workload,
   excludes: ['upgrades', 'consistency', 'timers', 'stamps', 'persistence'],
   focusPerMille: 45,
-  aim: atLockQueues,
+  aim: atCoordination,
   situations: {
     'src/coordination/machine/lock-table.js': {
       'shared and exclusive requests wait for one lock': [

@@ -12,6 +12,9 @@ export const storageFeature: Feature = {
         'this.packing !== null',
       ],
     },
+    'src/storage/disk/snapshots/snapshot-room.js': {
+      'a snapshot has no room on the disk': 'function noRoom(',
+    },
     'src/storage/disk/format/block.js': {
       'a compressed block is read': 'return compressor.decompress(',
     },

@@ -82,7 +82,7 @@ export class EffectRunner implements BootService {
     });
     this.#actions = actions;
     this.#savedIndex = boot.log.recovered.committed?.index ?? 0;
-    this.#receiver = this.#makeReceiver();
+    this.#receiver = this.#makeReceiver(settings.clock);
   }
 
   begin(): void {
@@ -401,19 +401,18 @@ export class EffectRunner implements BootService {
     this.#actions.observe({ kind: 'restored', meta });
   }
 
-  #makeReceiver(): SnapshotReceiver {
+  #makeReceiver(clock: Clock): SnapshotReceiver {
     const { snapshots } = this.#boot;
-    return new SnapshotReceiver(snapshots, {
+    return new SnapshotReceiver(snapshots, clock, {
       written: (transferId, offset) =>
         this.#actions.input((now, core) => core.snapshotWritten(now, transferId, offset)),
       stored: (transferId, meta) => {
         this.#actions.observe({ kind: 'snapshot-stored', meta, origin: 'received' });
         this.#actions.input((now, core) => core.snapshotStored(now, transferId));
       },
-      failed: (transferId, { index }, error) => {
-        this.#actions.emit('snapshot-failed', { index, origin: 'received', error });
-        this.#actions.input((now, core) => core.snapshotFailed(now, transferId));
-      },
+      failed: ({ index }, error) =>
+        this.#actions.emit('snapshot-failed', { index, origin: 'received', error }),
+      discarded: (transferId) => this.#actions.input((now, core) => core.snapshotFailed(now, transferId)),
       storageFailed: this.#actions.storageFailed,
     });
   }

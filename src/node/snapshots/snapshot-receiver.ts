@@ -1,8 +1,11 @@
 import { sameRequest } from '../../common/requests/request.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { Timer } from '../../platform/timer.ts';
 import type { ReceiveSnapshotEffect } from '../../raft/effect.ts';
 import type { RequestId } from '../../raft/identity.ts';
-import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
+import { type SnapshotMeta, sameSnapshot } from '../../raft/log/snapshot.ts';
 import type { SnapshotStorage } from '../../storage/contract.ts';
+import { isDiskFull } from '../../storage/disk/refusals.ts';
 import { SnapshotMismatch } from '../../storage/errors.ts';
 import { ChunkChannel } from './chunk-channel.ts';
 
@@ -10,10 +13,15 @@ import { ChunkChannel } from './chunk-channel.ts';
 export interface SnapshotReceiverActions {
   written(transferId: RequestId, offset: number): void;
   stored(transferId: RequestId, meta: SnapshotMeta): void;
-  /** Called when the received data does not match the size or digest that the leader announced. */
-  failed(transferId: RequestId, snapshot: SnapshotMeta, error: unknown): void;
+  /** Called when the received data does not match the size or digest that the leader announced, or has no room on the disk. */
+  failed(snapshot: SnapshotMeta, error: unknown): void;
+  /** Called when the leader may begin a failed transfer again. */
+  discarded(transferId: RequestId): void;
   storageFailed(error: unknown): void;
 }
+
+/** How long a transfer that had no room stays unanswered. The leader would otherwise repeat it after every heartbeat. */
+const NO_ROOM_PAUSE_MS = 1_000;
 
 /**
  * Writes a snapshot from the leader to the storage as one stream, chunk by chunk. It handles one transfer at
@@ -22,9 +30,13 @@ export interface SnapshotReceiverActions {
 export class SnapshotReceiver {
   readonly #snapshots: Pick<SnapshotStorage, 'write'>;
   readonly #actions: SnapshotReceiverActions;
+  readonly #pause: Timer;
+  /** The latest snapshot that had no room. Its repeated transfers report no further failures. */
+  #withoutRoom: SnapshotMeta | null = null;
   #current: { readonly transferId: RequestId; readonly channel: ChunkChannel } | null = null;
 
-  constructor(snapshots: Pick<SnapshotStorage, 'write'>, actions: SnapshotReceiverActions) {
+  constructor(snapshots: Pick<SnapshotStorage, 'write'>, clock: Clock, actions: SnapshotReceiverActions) {
+    this.#pause = new Timer(clock);
     this.#snapshots = snapshots;
     this.#actions = actions;
   }
@@ -46,6 +58,7 @@ export class SnapshotReceiver {
 
   /** Aborts the transfer in progress, if there is one. */
   stop(): void {
+    this.#pause.stop();
     this.#current?.channel.abort(new Error('the transfer of this snapshot was abandoned'));
     this.#current = null;
   }
@@ -61,10 +74,20 @@ export class SnapshotReceiver {
       },
       (error: unknown) => {
         if (!this.#finishIfCurrent(channel)) return;
-        if (error instanceof SnapshotMismatch) this.#actions.failed(transferId, snapshot, error);
+        if (error instanceof SnapshotMismatch) {
+          this.#actions.failed(snapshot, error);
+          this.#actions.discarded(transferId);
+        } else if (isDiskFull(error)) this.#onNoRoom(transferId, snapshot, error);
         else this.#actions.storageFailed(error);
       },
     );
+  }
+
+  #onNoRoom(transferId: RequestId, snapshot: SnapshotMeta, error: unknown): void {
+    const isRepeated = this.#withoutRoom !== null && sameSnapshot(this.#withoutRoom, snapshot);
+    this.#withoutRoom = snapshot;
+    this.#pause.start(NO_ROOM_PAUSE_MS, () => this.#actions.discarded(transferId));
+    if (!isRepeated) this.#actions.failed(snapshot, error);
   }
 
   /**

@@ -29,8 +29,7 @@ export interface SnapshotGuard {
   requiredIndex?(): Index;
   /**
    * Passes on the chunks of a snapshot that is being stored, and fails as soon as the rest would not fit. A budget of disk space can
-   * admit a state that a minority has no room to snapshot. Such a snapshot is retried like one that the state machine has failed to
-   * produce, because reopening the storage would repeat it at once, and keep the disk full.
+   * admit a state that a minority has no room to snapshot, and the storage does not know the size of the rest.
    */
   whileFitting?(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;
   /** Whether an error says only that the snapshot was interrupted, so that another can begin at once. */
@@ -66,8 +65,8 @@ interface Writing {
  * Takes snapshots of the running state machine. `snapshot()` is called between two commands, right after the
  * last entry that it covers. Its chunks are written while further entries are applied, one snapshot at a
  * time. A trigger is remembered if it cannot be acted on at once, because another snapshot is being written
- * or the storage is being reopened. If the state machine fails to produce a snapshot, it is retried after a
- * number of entries that doubles each time, or when the next one is due.
+ * or the storage is being reopened. If the state machine fails to produce a snapshot, or the disk has no room
+ * for it, it is retried after a number of entries that doubles each time, or when the next one is due.
  */
 export class SnapshotTaker {
   guard: SnapshotGuard | undefined;
@@ -273,11 +272,13 @@ export class SnapshotTaker {
   /**
    * Takes a snapshot to free space on a nearly full disk, by letting the log be compacted. It does so only if
    * the entries applied since the previous snapshot take more bytes than that snapshot, and the free space is
-   * at least twice that snapshot's size. If the size of those entries is unknown, it tries once.
+   * at least twice that snapshot's size. If the size of those entries is unknown, it tries once. It also retries a
+   * snapshot that has failed, because no more entries will arrive to trigger that.
    */
   freeSpace(freeBytes: number): void {
     const size = this.#boot?.core.state.snapshot?.size ?? Number.POSITIVE_INFINITY;
-    if ((size >= this.#bytesSince && !this.#hasUncountedBytes) || 2 * size > freeBytes) return;
+    const isWorthwhile = (size < this.#bytesSince || this.#hasUncountedBytes) && 2 * size <= freeBytes;
+    if (!isWorthwhile && this.#retryAt === null) return;
     this.#isDue = true;
     this.#takeIfPossible();
   }
@@ -370,12 +371,13 @@ export class SnapshotTaker {
     const { source, index } = writing;
     // Restoring a later snapshot may close the files that this one was reading, which is no failure.
     const isSuperseded = (boot.core.state.snapshot?.index ?? 0) > index;
-    const failure = source.failure ?? (this.guard && isDiskFull(error) ? { error } : null);
+    // A lack of space has cost only the unfinished file. Reopening the storage would repeat the snapshot at once.
+    const failure = source.failure ?? (isDiskFull(error) ? { error } : null);
     if (failure !== null && !isSuperseded) {
       if (!this.#finishIfCurrent(writing)) return;
       this.#onFailed(writing, failure.error);
       this.#takeIfPossible();
-    } else if (source.failure === null && !(error instanceof SnapshotMismatch)) {
+    } else if (failure === null && !(error instanceof SnapshotMismatch)) {
       // The storage failed. Leave `#writing` set: closing the storage calls `end`, which requeues this
       // snapshot and its waiting callers for after the reopening.
       if (this.#writing === writing) boot.storageFailed(error);

@@ -531,8 +531,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     if (known !== undefined) return known;
     const failure = (): StorageFailed | null =>
       this.#failure ?? (this.#snapshots.get(group) === snapshots ? null : deleted(group));
-    const freeBytes = (): number => this.#space?.freeBytes ?? Number.POSITIVE_INFINITY;
-    const options = { directory: this.#snapshotFolder(group), seed: this.seed, failure, freeBytes };
+    const space = (): SpaceWatch | null => this.#space;
+    const options = { directory: this.#snapshotFolder(group), seed: this.seed, failure, space };
     const snapshots: SnapshotFiles = new SnapshotFiles(this.#settings.platform.disk, options);
     this.#snapshots.set(group, snapshots);
     return snapshots;

@@ -32,9 +32,10 @@ export class SpaceWatch {
   readonly #reserveBytes: number | null;
   readonly #onSpace: (space: StorageSpace) => void;
   readonly #keptFreeBytes: () => number;
-  #freeBytes = Number.POSITIVE_INFINITY;
-  #nearlyFull = false;
-  #isPolling = false;
+  #last: StorageSpace | null = null;
+  #claimedBytes = 0;
+  /** The check that is in progress. */
+  #polling: Promise<StorageSpace | null> | null = null;
   #isStopped = false;
   readonly #timer: Timer;
   /** The time at which the last free-space check finished. */
@@ -56,21 +57,37 @@ export class SpaceWatch {
     this.#reserveBytes = settings.reserveBytes;
     this.#onSpace = onSpace;
     this.#polledAt = this.#clock.now();
-    this.#poll();
+    void this.#poll();
   }
 
-  /** The result of the latest check, or infinity before the first. */
-  get freeBytes(): number {
-    return this.#freeBytes;
+  /** The result of the latest check, or null before the first. */
+  get last(): StorageSpace | null {
+    return this.#last;
+  }
+
+  /** The bytes of snapshots that `last` does not include. */
+  get claimedBytes(): number {
+    return this.#claimedBytes;
+  }
+
+  /** Records that a snapshot is about to write `bytes`. */
+  claim(bytes: number): void {
+    this.#claimedBytes += bytes;
+    this.#bytesSince += bytes;
+  }
+
+  /** Resolves to the result of a check that begins after this call, or to null if there is none. Never rejects. */
+  async measure(): Promise<StorageSpace | null> {
+    await this.#polling;
+    return this.#poll();
   }
 
   /** Records that `bytes` were written to the disk, and starts a free-space check if one is due. */
   written(bytes: number): void {
     this.#bytesSince += bytes;
-    if (this.#isPolling || this.#isStopped) return;
     const isDue =
       this.#bytesSince >= this.#pollAfterBytes || this.#clock.now() - this.#polledAt >= POLL_INTERVAL_MS;
-    if (isDue) this.#poll();
+    if (isDue) void this.#poll();
   }
 
   stop(): void {
@@ -78,49 +95,49 @@ export class SpaceWatch {
     this.#timer.stop();
   }
 
-  #poll(): void {
-    this.#isPolling = true;
+  /** Starts a check, unless one is in progress. */
+  #poll(): Promise<StorageSpace | null> {
+    if (this.#isStopped) return Promise.resolve(null);
+    if (this.#polling !== null) return this.#polling;
+    const claimedBytes = this.#claimedBytes;
     // Restart the count of bytes written since the last free-space check. Bytes written during the
     // measurement may show up both in its result and in this count, which only makes the next check slightly
     // early.
     this.#bytesSince = 0;
-    this.#disk.space(this.#directory).then(
-      ({ freeBytes, totalBytes }) =>
-        this.#onMeasured(Math.max(0, freeBytes - this.#keptFreeBytes()), totalBytes),
-      // If the disk cannot report its free space, `#nearlyFull` keeps its previous value.
-      () => this.#finishPoll(),
+    this.#polling = this.#disk.space(this.#directory).then(
+      ({ freeBytes, totalBytes }) => {
+        if (this.#isStopped) return null;
+        this.#claimedBytes -= claimedBytes;
+        return this.#onMeasured(Math.max(0, freeBytes - this.#keptFreeBytes()), totalBytes);
+      },
+      () => {
+        // If the disk cannot report its free space, the previous result stays in force.
+        this.#finishPoll();
+        return null;
+      },
     );
+    return this.#polling;
   }
 
-  #onMeasured(freeBytes: number, totalBytes: number): void {
-    if (this.#isStopped) return;
-    this.#freeBytes = freeBytes;
+  #onMeasured(freeBytes: number, totalBytes: number): StorageSpace {
     const reserveBytes =
       this.#reserveBytes ?? Math.min(RESERVE_BYTES, Math.floor(totalBytes / RESERVE_DISK_DIVISOR));
     // A nearly full disk counts as such until 1.5 times the reserve is free. Without this hysteresis the
     // state would flip with every deleted file.
     const enoughBytes = reserveBytes + Math.ceil(reserveBytes / 2);
-    this.#nearlyFull = freeBytes < (this.#nearlyFull ? enoughBytes : reserveBytes);
+    const nearlyFull = freeBytes < (this.#last?.nearlyFull ? enoughBytes : reserveBytes);
+    const space = { directory: this.#directory, freeBytes, reserveBytes, enoughBytes, nearlyFull };
+    this.#last = space;
     this.#pollAfterBytes = Math.max(freeBytes - reserveBytes, reserveBytes / POLLS_PER_RESERVE_MAX);
     this.#finishPoll();
-    this.#onSpace({
-      directory: this.#directory,
-      freeBytes,
-      reserveBytes,
-      enoughBytes,
-      nearlyFull: this.#nearlyFull,
-    });
+    this.#onSpace(space);
+    return space;
   }
 
   #finishPoll(): void {
-    this.#isPolling = false;
+    this.#polling = null;
     this.#polledAt = this.#clock.now();
-    if (this.#nearlyFull && !this.#isStopped) this.#schedulePoll();
-  }
-
-  #schedulePoll(): void {
-    this.#timer.startIfIdle(POLL_INTERVAL_MS, () => {
-      if (!this.#isPolling) this.#poll();
-    });
+    if (this.#last?.nearlyFull && !this.#isStopped)
+      this.#timer.startIfIdle(POLL_INTERVAL_MS, () => void this.#poll());
   }
 }

@@ -34,6 +34,11 @@ const bulkWork = scenario(
   ', limits: {uncommitted: 1KiB, pending-requests: 4}',
 );
 const jobs = scenario('clients: 0, members: 0, ttl: 500ms, jobs: 2', '{at: 3s, for: 1s, partition: leader}');
+const tightDisks = scenario(
+  'clients: 1, members: 1',
+  '{at: 1s, for: 3s, disk: {on: all, full: 100KiB}}',
+  ', snapshots: {entries: 10}',
+);
 const restore = scenario('clients: 1, members: 0', '{at: 3s, drill: {on: leader, do: restore}}');
 const replaced = (action: string): string =>
   scenario('clients: 1, members: 0', `{at: 3s, drill: {on: leader, do: ${action}, client: follow}}`);
@@ -71,6 +76,7 @@ export const coordinationCases: readonly (readonly [mutant: string, checker: str
   ['mirror-stops-after-compaction', 'recovery-within', manyWriters],
   ['update-overwrites-a-conflict', 'mirrors-equal-store', manyWriters],
   ['batch-mixes-up-revisions', 'watches-equal-log', brokenConnections],
+  ['snapshot-without-room-reopens-the-storage', 'no-failure', tightDisks],
   ['postponed-work-is-forgotten', 'fenced-locks', smallEntries],
   ['lease-outlives-its-cluster', 'recovery-drill', replaced('empty')],
   ['revision-outlives-its-cluster', 'recovery-drill', replaced('restore')],

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { SnapshotContent } from '../../../src/node/snapshots/snapshot-content.ts';
 import { SnapshotReceiver } from '../../../src/node/snapshots/snapshot-receiver.ts';
 import { SnapshotSource } from '../../../src/node/snapshots/snapshot-source.ts';
+import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import type { SnapshotStorage } from '../../../src/storage/index.ts';
@@ -128,10 +129,11 @@ describe('a snapshot received from the leader', () => {
     const { meta } = await storageWith('abcdefgh');
     const snapshots = (await memoryStorage().open({ id: 'n2' })).snapshots('default');
     const calls: string[] = [];
-    const receiver = new SnapshotReceiver(snapshots, {
+    const receiver = new SnapshotReceiver(snapshots, nodeClock(), {
       written: (_id, offset) => calls.push(`written ${offset}`),
       stored: (_id, stored) => calls.push(`stored ${stored.index}`),
-      failed: (_id, _snapshot, error) => calls.push(`failed: ${(error as Error).name}`),
+      failed: (_snapshot, error) => calls.push(`failed: ${(error as Error).name}`),
+      discarded: () => calls.push('discarded'),
       storageFailed: (error) => calls.push(`storage failed: ${(error as Error).message}`),
     });
     const send = (offset: number, text: string, id = transferId, snapshot = meta): void =>
@@ -176,7 +178,7 @@ describe('a snapshot received from the leader', () => {
     const { snapshots, calls, send } = await receiving();
     send(0, 'abcdefgX');
     await nextTurn();
-    expect(calls.at(-1)).toBe('failed: SnapshotMismatch');
+    expect(calls.slice(-2)).toEqual(['failed: SnapshotMismatch', 'discarded']);
     expect(await snapshots.latest()).toBeNull();
   });
 
@@ -201,15 +203,13 @@ describe('a snapshot received from the leader', () => {
   it('reports a disk error as a storage failure, not as a failed transfer', async () => {
     const calls: string[] = [];
     const { meta } = await receiving();
-    const receiver = new SnapshotReceiver(
-      { write: () => Promise.reject(new Error('EIO')) },
-      {
-        written: () => calls.push('written'),
-        stored: () => calls.push('stored'),
-        failed: () => calls.push('failed'),
-        storageFailed: (error) => calls.push((error as Error).message),
-      },
-    );
+    const receiver = new SnapshotReceiver({ write: () => Promise.reject(new Error('EIO')) }, nodeClock(), {
+      written: () => calls.push('written'),
+      stored: () => calls.push('stored'),
+      failed: () => calls.push('failed'),
+      discarded: () => calls.push('discarded'),
+      storageFailed: (error) => calls.push((error as Error).message),
+    });
     receiver.receive({
       kind: 'receive-snapshot',
       transferId,

@@ -191,7 +191,7 @@ describe('snapshots of the local state machine', () => {
     const failed = next(node, 'storage-failed');
     const taken = next(node, 'snapshot-taken');
     await Promise.allSettled([proposeOnes(node, 8)]);
-    expect((await failed).error).toMatchObject({ message: 'no space left on device' });
+    expect((await failed).error).toMatchObject({ message: 'input/output error' });
     expect((await taken).index).toBeGreaterThanOrEqual(10);
     expect(node.status()).toMatchObject({ boot: 2, state: 'running' });
   });

@@ -368,6 +368,14 @@ export const coordinationMutants: readonly Mutant[] = [
     ],
   },
   {
+    name: 'snapshot-without-room-reopens-the-storage',
+    description:
+      'A snapshot of the keys that does not fit counts as a failure of the storage, and is repeated at once.',
+    source: 'Kontiki 0.12.0',
+    file: 'src/node/snapshots/snapshot-taker.js',
+    edits: [{ find: '(isDiskFull(error) ?', plant: '(this.guard && isDiskFull(error) ?' }],
+  },
+  {
     name: 'shared-request-overtakes',
     description: 'A shared request joins the holders although an exclusive one is waiting.',
     source: 'docs/reference/coordination.md',

@@ -149,10 +149,11 @@ export class WalSpace {
   async #obstacleTo(chunk: Uint8Array): Promise<string | null> {
     if ([...this.snapshots].some(({ awaitsVacuum }) => awaitsVacuum))
       return 'its free pages must first be removed, which a long reader can delay';
-    const { directory, enoughBytes = 0 } = this.#parts.storageSpace() ?? {};
-    // A snapshot may use the reserve, but not while a reader delays the checkpoint, whose space the log would
-    // take next.
-    const floorBytes = this.#usage?.blockedWalBytes ? enoughBytes : 0;
+    const { directory, enoughBytes = 0, reserveBytes = 0, nearlyFull } = this.#parts.storageSpace() ?? {};
+    // The storage lets a snapshot use the reserve only on a nearly full disk. While a reader delays the checkpoint, it may not
+    // even then, because the log would take the checkpoint's space next.
+    const keptBytes = nearlyFull ? 0 : reserveBytes;
+    const floorBytes = this.#usage?.blockedWalBytes ? enoughBytes : keptBytes;
     const space = directory === undefined ? null : await this.#parts.disk.space(directory).catch(() => null);
     const lackingBytes = space === null ? 0 : chunk.length + this.#owedBytes + floorBytes - space.freeBytes;
     return lackingBytes > 0 ? `${lackingBytes} more bytes must be free` : null;

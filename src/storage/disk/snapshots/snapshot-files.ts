@@ -17,6 +17,7 @@ import {
 } from '../../snapshot-validation.ts';
 import { encodeRecord } from '../format/record.ts';
 import { isDiskFull } from '../refusals.ts';
+import type { SpaceWatch } from '../space-watch.ts';
 import {
   type ContentChecksums,
   checkSnapshot,
@@ -28,6 +29,7 @@ import {
   type SnapshotPosition,
   snapshotName,
 } from './snapshot-format.ts';
+import { claimRoom } from './snapshot-room.ts';
 import { SnapshotSizes } from './snapshot-sizes.ts';
 
 /**
@@ -49,7 +51,7 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
   readonly #directory: string;
   readonly #seed: number;
   readonly #failure: () => StorageFailed | null;
-  readonly #freeBytes: () => number;
+  readonly #space: () => SpaceWatch | null;
   readonly #sizes = new SnapshotSizes();
   /** The older snapshots that the latest deletion has left, or null before the first. */
   #older: readonly string[] | null = null;
@@ -102,15 +104,20 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
       /** The initial value of this storage's record checksums. */
       readonly seed: number;
       readonly failure: () => StorageFailed | null;
-      /** Returns the free space of the disk as it was last measured. Default: unlimited. */
-      readonly freeBytes?: () => number;
+      /** Returns the watch on the disk's free space. Without one, the space counts as unlimited. */
+      readonly space?: () => SpaceWatch | null;
     },
   ) {
     this.#disk = disk;
     this.#directory = options.directory;
     this.#seed = options.seed;
     this.#failure = options.failure;
-    this.#freeBytes = options.freeBytes ?? (() => Number.POSITIVE_INFINITY);
+    this.#space = options.space ?? (() => null);
+  }
+
+  /** Returns the free space of the disk as it was last measured. */
+  #freeBytes(): number {
+    return this.#space()?.last?.freeBytes ?? Number.POSITIVE_INFINITY;
   }
 
   get groupSpace(): GroupSpace {
@@ -370,7 +377,11 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
         () => this.#unfinished.delete(tempName),
         () => {},
       );
-      if (isDiskFull(error)) await this.#makeRoom().catch(() => {});
+      if (isDiskFull(error)) {
+        await this.#makeRoom().catch(() => {});
+        // The latest measurement includes the files that are now gone.
+        void this.#space()?.measure();
+      }
       throw error;
     }
     await this.#syncNames();
@@ -442,6 +453,11 @@ export class SnapshotFiles implements SnapshotStorage, GroupSpace {
     let unsynced = 0;
     for await (const chunk of chunks) {
       refuseLongerContent(size + chunk.length, expected);
+      const watch = this.#space();
+      // The first chunk also allocates the space of the metadata record, unless the file system supports sparse files.
+      const [writtenBytes, end] = [size && contentAt + size, contentAt + size + chunk.length];
+      const known = { size: expected === undefined ? end : contentAt + expected.size, writtenBytes };
+      if (watch !== null) await claimRoom(watch, end - writtenBytes, known);
       await this.#step('writing a snapshot', () => file.write(contentAt + size, chunk));
       digest.update(chunk);
       size += chunk.length;

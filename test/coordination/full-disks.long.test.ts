@@ -1,0 +1,121 @@
+import { describe, expect, it } from 'vitest';
+import { snapshotPolicy } from '../../src/index.ts';
+import { incompressible } from '../../src/platform/bytes/incompressible.ts';
+import { Cluster } from './cluster.ts';
+
+const KIB = 1024;
+const STATE_BYTES = 512 * KIB;
+/** A snapshot's file begins with 64 KiB for its metadata. */
+const FILE_BYTES = STATE_BYTES + 64 * KIB;
+
+/** Starts three members whose keys take `STATE_BYTES`, and which take a snapshot at every 40th entry. */
+async function loaded() {
+  const cluster = new Cluster(['n1', 'n2', 'n3'], { historyBytes: KIB });
+  cluster.options = { snapshots: snapshotPolicy({ entries: 40, keepEntries: 0 }) };
+  await cluster.startAll();
+  const events: string[] = [];
+  const errors: unknown[] = [];
+  const listen = (node: Cluster['leader']): void => {
+    for (const name of ['storage-failed', 'disk-nearly-full', 'leadership-transfer-begun'] as const)
+      node.on(name, () => events.push(`${node.id} ${name}`));
+    node.on('snapshot-failed', ({ error }) => errors.push(error));
+  };
+  for (const node of cluster.nodes) listen(node);
+  const { kv } = cluster.user(cluster.leader.id).coordinator;
+  const bytes = incompressible(STATE_BYTES);
+  for (let at = 0; at < STATE_BYTES; at += 64 * KIB)
+    await cluster.settle(kv.put(`files/${at}`, bytes.subarray(at, at + 64 * KIB)));
+  const put = async (count: number): Promise<void> => {
+    for (let at = 0; at < count; at += 1) await cluster.settle(kv.put('seen', at));
+    await cluster.sleep(100);
+  };
+  const fill = (id: string, freeBytes: number) => cluster.world.machine(id).device.fill(freeBytes);
+  const fillAll = async (freeBytes: number) => {
+    const undos = cluster.ids.map((id) => fill(id, freeBytes));
+    // The next write measures the free space.
+    await cluster.sleep(1000);
+    return () => undos.map((undo) => undo());
+  };
+  return { cluster, events, errors, listen, kv, put, fill, fillAll };
+}
+
+describe('a snapshot of the keys', () => {
+  // The reserve is a twentieth of the disk, or 40 to 70 KiB.
+  it.each([
+    ['does not fit on the disks', STATE_BYTES / 2],
+    ['would fit only with the reserve', FILE_BYTES + 30 * KIB],
+  ])('that %s fails without taking the reserve, and is taken later', async (_, freeBytes) => {
+    const { cluster, events, errors, put, fillAll } = await loaded();
+    const free = await fillAll(freeBytes);
+    const { device } = cluster.world.machine('n1');
+    let leastFreeBytes = freeBytes;
+    const writing = put(60);
+    const fits = device.fits.bind(device);
+    device.fits = (bytes) => {
+      leastFreeBytes = Math.min(leastFreeBytes, device.freeBytes - bytes);
+      return fits(bytes);
+    };
+    await writing;
+    expect(events).toEqual([]);
+    expect(leastFreeBytes).toBeLessThan(freeBytes - 100 * KIB);
+    expect(leastFreeBytes).toBeGreaterThan(cluster.node('n1').status().disk.reserveBytes);
+    expect(errors[0]).toMatchObject({ code: 'ENOSPC', message: expect.stringMatching(/kept in reserve/) });
+    for (const node of cluster.nodes) {
+      expect(node.status()).toMatchObject({
+        snapshot: null,
+        failedSnapshots: { message: expect.stringMatching(/not enough space/) },
+      });
+      expect(node.metrics().raft_snapshots_failed_total).toBeGreaterThan(2);
+    }
+    expect(cluster.node('n1').status().disk.freeBytes).toBeGreaterThan(device.freeBytes - KIB);
+    free();
+    await put(40);
+    for (const node of cluster.nodes) {
+      expect(node.status().snapshot?.size).toBeGreaterThan(STATE_BYTES);
+      expect(node.status().failedSnapshots).toBeUndefined();
+    }
+  });
+
+  it('that fits beside the reserve is taken', async () => {
+    const { cluster, events, errors, put, fillAll } = await loaded();
+    await fillAll(FILE_BYTES + 110 * KIB);
+    await put(40);
+    expect([events, errors]).toEqual([[], []]);
+    expect(cluster.nodes.map((node) => node.status().snapshot?.index)).toEqual([40, 40, 40]);
+  });
+
+  it('that has failed is retried within the reserve once the disk is nearly full', async () => {
+    const { cluster, errors, kv, put, fill, fillAll } = await loaded();
+    const { follower } = cluster;
+    // Other files make the disk large enough for a reserve of over 200 KiB.
+    cluster.world.machine(follower.id).device.registerUsage(() => 4096 * KIB);
+    await fillAll(STATE_BYTES);
+    // The delay of the retry grows beyond the few entries that follow.
+    await put(70);
+    expect(errors).not.toEqual([]);
+    await cluster.settle(kv.delete({ prefix: 'files/' }));
+    await put(1);
+    expect(follower.status().snapshot).toBeNull();
+    fill(follower.id, 200 * KIB);
+    await cluster.sleep(1000);
+    await put(1);
+    expect(follower.metrics().storage_nearly_full).toBe(1);
+    expect(follower.status().snapshot?.index).toBeGreaterThan(80);
+  });
+
+  it('that a follower has no room to receive fails once, and arrives when there is space', async () => {
+    const { cluster, events, errors, listen, put, fill } = await loaded();
+    const { id } = cluster.follower;
+    cluster.kill(id);
+    await put(90);
+    const free = fill(id, STATE_BYTES / 2);
+    const follower = await cluster.start(id);
+    listen(follower);
+    await cluster.sleep(5000);
+    expect([events, errors]).toMatchObject([[], [{ code: 'ENOSPC' }]]);
+    expect(follower.metrics().raft_snapshots_failed_total).toBe(1);
+    free();
+    await cluster.sleep(1500);
+    expect(follower.status().appliedIndex).toBe(cluster.leader.status().appliedIndex);
+  });
+});
