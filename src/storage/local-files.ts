@@ -6,6 +6,8 @@ import type { SnapshotStorage, StorageInstance } from './contract.ts';
 export interface LocalFiles {
   /** Checks whether the storage's files still exist. A loss is permanent, and fails the storage. Never rejects. */
   findLoss(): Promise<DirectoryLoss | null>;
+  /** Measures the free space of the disk now, and resolves once `onSpace` has got the result. Never rejects. */
+  measureSpace(): Promise<void>;
   /** Lists the data that the storage has quarantined. */
   quarantined(): Promise<readonly QuarantinedCopy[]>;
   /** Returns the size of a log that is not in use, with its snapshots. */

@@ -119,3 +119,62 @@ describe('a snapshot of the keys', () => {
     expect(follower.status().appliedIndex).toBe(cluster.leader.status().appliedIndex);
   });
 });
+
+describe('disks that another program fills to the last byte', () => {
+  /** Starts three members whose logs have preallocated space, as on a real disk, so that their next writes succeed. */
+  async function preallocating() {
+    const cluster = new Cluster(['n1', 'n2', 'n3']);
+    cluster.world.simulation.zerosAheadBytes = 64 * KIB;
+    await cluster.startAll();
+    const { leader } = cluster;
+    const { kv } = cluster.user(leader.id).coordinator;
+    await cluster.settle(kv.put('flag', 1));
+    const transfers: string[] = [];
+    for (const node of cluster.nodes)
+      node.on('leadership-transfer-begun', ({ reason }) => transfers.push(reason));
+    /** Writes through the leader until it has noticed that its disk is full. */
+    const writeUntilRefused = async (): Promise<void> => {
+      while (!leader.status().disk.nearlyFull) {
+        kv.put('busy', 1, { timeoutMs: 500 }).catch(() => {});
+        await cluster.sleep(50);
+      }
+    };
+    return { cluster, leader, kv, transfers, writeUntilRefused };
+  }
+
+  // A member measures its disk at the first write that comes a second after its previous measurement.
+  it.each([
+    ['all members notice that at the same write', 0],
+    ['one follower would notice it later than the leader', 1],
+    ['both followers would notice it later than the leader', 2],
+  ])('do not end the reads if %s', async (_, restarts) => {
+    const { cluster, kv, transfers, writeUntilRefused } = await preallocating();
+    await cluster.sleep(1000);
+    await cluster.settle(kv.put('busy', 0));
+    await cluster.sleep(200);
+    // A restart measures the disk too, and the write after it preallocates space again.
+    for (const { id } of cluster.followers.slice(0, restarts)) {
+      await cluster.start(id);
+      await cluster.sleep(200);
+    }
+    await cluster.settle(kv.put('busy', 0));
+    await cluster.sleep(100);
+    for (const id of cluster.ids) cluster.world.machine(id).device.fill(0);
+    await writeUntilRefused();
+    await cluster.sleep(5000);
+    const reading = cluster.user(cluster.leader.id).coordinator.kv.get('flag');
+    expect(await cluster.settle(reading)).toMatchObject({ value: 1 });
+    expect(transfers).toEqual([]);
+    expect(cluster.nodes.map((node) => node.status().disk.nearlyFull)).toEqual([true, true, true]);
+  });
+
+  it('make a leader hand over at once if only its own is full', async () => {
+    const { cluster, leader, transfers, writeUntilRefused } = await preallocating();
+    cluster.world.machine(leader.id).device.fill(0);
+    await writeUntilRefused();
+    await cluster.sleep(20);
+    expect(transfers).toEqual(['its disk is nearly full']);
+    expect(cluster.leader).not.toBe(leader);
+    await cluster.settle(cluster.user(cluster.leader.id).coordinator.kv.put('flag', 2));
+  });
+});

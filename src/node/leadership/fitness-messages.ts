@@ -24,22 +24,29 @@ export function parseTerm(body: Uint8Array): Term | null {
   return Number.isSafeInteger(term) ? term : null;
 }
 
-/** A report is the term, and then one byte for each field. A later release may append more. */
+/**
+ * A report is the term, and then one byte for each field. A later release may append more.
+ *
+ * @param asksForSpace - Asks the receiver to measure its disk before it answers. A member of 0.12.0 ignores that.
+ */
 export function encodeReport(
   term: Term,
   { grade, priority, isBusy, reachesQuorum }: FitnessReport,
+  asksForSpace = false,
 ): Uint8Array {
-  return Uint8Array.of(...encodeTerm(term), grade, priority, Number(isBusy), Number(reachesQuorum));
+  const fields = [grade, priority, Number(isBusy), Number(reachesQuorum), ...(asksForSpace ? [1] : [])];
+  return Uint8Array.of(...encodeTerm(term), ...fields);
 }
 
 /** Returns null if the body is malformed. */
 export function parseReport(
   body: Uint8Array,
-): { readonly term: Term; readonly report: FitnessReport } | null {
+): { readonly term: Term; readonly report: FitnessReport; readonly asksForSpace: boolean } | null {
   const term = parseTerm(body);
-  const [code, priority = 0, isBusy, reachesQuorum] = body.subarray(8);
+  const [code, priority = 0, isBusy, reachesQuorum, asksForSpace] = body.subarray(8);
   const grade = Object.values(Grade).find((one) => one === code);
   if (term === null || grade === undefined || priority > FULLY_FIT.priority || reachesQuorum === undefined)
     return null;
-  return { term, report: { grade, priority, isBusy: isBusy === 1, reachesQuorum: reachesQuorum === 1 } };
+  const report = { grade, priority, isBusy: isBusy === 1, reachesQuorum: reachesQuorum === 1 };
+  return { term, report, asksForSpace: asksForSpace === 1 };
 }

@@ -9,6 +9,7 @@ import { currentConfiguration, selfIsVoter } from '../../raft/membership/members
 import { isInContact } from '../../raft/replication/presence.ts';
 import type { Progress } from '../../raft/replication/progress.ts';
 import type { RaftState } from '../../raft/state.ts';
+import type { LocalFiles } from '../../storage/local-files.ts';
 import type { BootActions } from '../base/boot.ts';
 import type { BootService } from '../base/service.ts';
 import type { Negotiation } from '../negotiation/negotiation.ts';
@@ -36,6 +37,8 @@ interface FitnessParts {
   readonly gate: BacklogGate;
   readonly held: HeldCommands;
   readonly input: BootActions['input'];
+  /** Absent if the storage cannot measure its disk on demand. */
+  readonly files: Pick<LocalFiles, 'measureSpace'> | undefined;
 }
 
 /**
@@ -44,6 +47,9 @@ interface FitnessParts {
  * Fully fit members send nothing. A follower that is less fit reports that by itself, so that a closing
  * leader knows at once whom to pass over. A leader that is less fit asks its followers once per
  * `electionTimeoutMinMs`. Nothing here sets a timer, so a quiescent group stays quiescent.
+ *
+ * A storage measures its disk only when it writes, and a leader with a nearly full disk sends no more entries. Such a leader
+ * therefore asks its followers to measure theirs before they answer (raft/election/stalled-leader.ts).
  */
 export class FitnessReports implements BootService {
   readonly #state: RaftState;
@@ -54,7 +60,13 @@ export class FitnessReports implements BootService {
   /** The latest unrequested report of this follower. */
   #reported: { readonly term: Term; readonly grade: Grade; repeats: number; dueAt: number } | null = null;
   /** The latest time at which this leader has asked each follower, with the follower's boot. */
-  readonly #asked = new Map<NodeId, { readonly boot: number | null; readonly at: number }>();
+  readonly #asked = new Map<
+    NodeId,
+    { readonly boot: number | null; readonly at: number; readonly forSpace: boolean }
+  >();
+  /** Whether an answer waits for a measurement of the disk. */
+  #isMeasuring = false;
+  #isStopped = false;
   #announced: RaftState['fitness']['heir'] = null;
   /** The readings from which the next answer works out whether the state machine is busy. */
   #lastAnswer = { at: 0, busyMs: 0 };
@@ -73,7 +85,10 @@ export class FitnessReports implements BootService {
         input((now, core) =>
           core.fitnessReported(now, from, parsed.term, parsed.report, this.#backlog.mustStay),
         );
-      else if (state.leader !== null && sameMember(state.leader, from)) this.#answer(from, parsed.report);
+      else if (state.leader !== null && sameMember(state.leader, from)) {
+        if (parsed.asksForSpace) void this.#answerAfterMeasuring(from, parsed.report);
+        else this.#answer(from, parsed.report);
+      }
     });
     negotiation.handle(HEIR_TOPIC, (_from, body) => {
       const term = parseTerm(body);
@@ -96,6 +111,10 @@ export class FitnessReports implements BootService {
     return true;
   }
 
+  stop(): void {
+    this.#isStopped = true;
+  }
+
   #announceHeir(): void {
     const { heir } = this.#state.fitness;
     this.#announced = heir;
@@ -111,7 +130,7 @@ export class FitnessReports implements BootService {
       if (!this.#isDue(progress, now)) continue;
       for (const id of this.#asked.keys())
         if (!state.progress.some(({ member }) => member.id === id)) this.#asked.delete(id);
-      this.#asked.set(progress.member.id, { boot: progress.boot, at: now });
+      this.#asked.set(progress.member.id, { boot: progress.boot, at: now, forSpace: this.#asksForSpace });
       this.#send(progress.member);
     }
   }
@@ -120,7 +139,8 @@ export class FitnessReports implements BootService {
   #isDue({ member, boot }: Progress, now: number): boolean {
     const state = this.#state;
     const asked = this.#asked.get(member.id);
-    if (asked?.boot === boot && Math.abs(now - asked.at) < state.options.electionTimeoutMinMs) return false;
+    const isRepeat = asked?.boot === boot && asked.forSpace === this.#asksForSpace;
+    if (isRepeat && Math.abs(now - asked.at) < state.options.electionTimeoutMinMs) return false;
     return isInContact(state, member) && isVoter(currentConfiguration(state), member);
   }
 
@@ -136,6 +156,19 @@ export class FitnessReports implements BootService {
       now + backoffMs({ fromMs: options.heartbeatIntervalMs, toMs: REPEAT_MAX_MS }, reported.repeats);
     reported.repeats += 1;
     this.#send(leader);
+  }
+
+  get #asksForSpace(): boolean {
+    return this.#state.role === 'leader' && this.#state.stall.diskNearlyFull;
+  }
+
+  async #answerAfterMeasuring(leader: ReplicaId, ofLeader: FitnessReport): Promise<void> {
+    if (this.#isMeasuring) return;
+    const { term } = this.#state.hardState;
+    this.#isMeasuring = true;
+    await this.#parts.files?.measureSpace();
+    this.#isMeasuring = false;
+    if (!this.#isStopped && this.#state.hardState.term === term) this.#answer(leader, ofLeader);
   }
 
   #answer(leader: ReplicaId, ofLeader: FitnessReport): void {
@@ -159,6 +192,7 @@ export class FitnessReports implements BootService {
   #send(to: MemberId): void {
     const state = this.#state;
     const report = { ...fitnessOf(state), isBusy: this.#isBusy, reachesQuorum: this.#probe.reachesQuorum };
-    this.#parts.negotiation.send(to, REPORT_TOPIC, encodeReport(state.hardState.term, report));
+    const body = encodeReport(state.hardState.term, report, this.#asksForSpace);
+    this.#parts.negotiation.send(to, REPORT_TOPIC, body);
   }
 }

@@ -1,5 +1,6 @@
 import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import type { RaftState } from '../../raft/state.ts';
+import { localFilesOf } from '../../storage/local-files.ts';
 import type { Boot, BootActions } from '../base/boot.ts';
 import { BootClock } from '../base/boot-clock.ts';
 import type { Instruments } from '../base/instruments.ts';
@@ -141,6 +142,7 @@ export class RunningBoot {
         gate: this.gate,
         held: parts.queue.held,
         input: actions.input,
+        files: localFilesOf(boot.instance),
       }),
       this.admission,
       this.forwarding,

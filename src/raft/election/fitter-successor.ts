@@ -7,6 +7,7 @@ import type { RaftState } from '../state.ts';
 import { compareFitness, fitnessOf, fitnessOfPeer, reportOf } from './fitness.ts';
 import { beginLeadershipTransfer, bestTransferTarget } from './leadership-transfer.ts';
 import { isStalled } from './stall.ts';
+import { endWaitForSpaceReports } from './stalled-leader.ts';
 import type { FitnessReport, Handicap, ReportedFitness } from './state.ts';
 import { currentBackoffMs, handBackWaitMs, increaseBackoff } from './transfer-backoff.ts';
 
@@ -58,6 +59,7 @@ export function onFitnessReported(
     ...fitness.peers.filter((peer) => !sameMember(peer.from, from) && progressOf(state, peer.from)),
     { from, report, at: now, commitIndex, fitterSince },
   ];
+  if (last === undefined) endWaitForSpaceReports(state);
   if (!mustStay) handOverIfDue(context);
 }
 

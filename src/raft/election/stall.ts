@@ -45,6 +45,8 @@ export function onDiskNearlyFull({ state }: Context, spareBytes: number): void {
   if (state.stall.diskNearlyFull) return;
   state.stall.diskNearlyFull = true;
   state.stall.spareBytes = spareBytes;
+  // The peers' disks may have filled too, so their earlier reports no longer count (stalled-leader.ts).
+  state.fitness.peers = [];
   watchStall(state);
 }
 
@@ -70,9 +72,10 @@ export function watchStall(state: RaftState): void {
   const { timers, now } = state;
   if (state.role !== 'leader' || !isStalled(state)) return;
   // Right after an election or a clock jump, the leader does not know yet which peers are reachable, so it
-  // waits one election timeout before it chooses a peer to transfer leadership to.
-  const untilContactMs = state.quorumConfirmedAt === null ? state.options.electionTimeoutMaxMs : 0;
-  timers.stall ??= now + Math.max(currentBackoffMs(state), untilContactMs);
+  // waits one election timeout before it chooses a peer to transfer leadership to. With a nearly full disk, it
+  // gives its peers as long to measure theirs.
+  const mustWait = state.quorumConfirmedAt === null || state.stall.diskNearlyFull;
+  timers.stall ??= now + Math.max(currentBackoffMs(state), mustWait ? state.options.electionTimeoutMaxMs : 0);
 }
 
 export function describeImpairment(cause: Impairment): string {

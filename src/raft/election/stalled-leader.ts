@@ -2,17 +2,18 @@ import type { Context } from '../context.ts';
 import { emit } from '../context.ts';
 import type { Impairment } from '../event.ts';
 import { sameMember } from '../identity.ts';
+import { isVoter } from '../membership/configuration.ts';
 import { currentConfiguration } from '../membership/membership.ts';
 import { isQuorum } from '../membership/quorum.ts';
 import { othersHaveSpace, reportsFreeSpace } from '../replication/disk-space.ts';
 import { isInContact } from '../replication/presence.ts';
 import type { Progress } from '../replication/progress.ts';
 import type { RaftState } from '../state.ts';
-import { fitnessOfPeer } from './fitness.ts';
+import { fitnessOfPeer, reportOf } from './fitness.ts';
 import { beginLeadershipTransfer, bestTransferTarget, stepDownAndYield } from './leadership-transfer.ts';
 import { describeImpairment, firstPendingWriteIndex, isStalled } from './stall.ts';
 import { Grade, type StallState } from './state.ts';
-import { increaseBackoff } from './transfer-backoff.ts';
+import { currentBackoffMs, increaseBackoff } from './transfer-backoff.ts';
 
 /**
  * A stalled leader keeps sending heartbeats, which stop the followers from campaigning, so the cluster could
@@ -30,6 +31,11 @@ import { increaseBackoff } from './transfer-backoff.ts';
  * There is one exception. If peers are waiting for entries or a snapshot that must be read from the stalled
  * disk, no new entry can reach them, so none of them can ever prove that its disk works. The leader then
  * steps down, and the others elect a replica with the most up-to-date log among them.
+ *
+ * What a leader knows of its peers' disks when its own fills is out of date, and disks tend to fill together. A transfer
+ * among full disks can end all reads, because the next leader may be unable to commit its first entry. So the leader first
+ * waits one election timeout, in which its peers measure their disks and answer its heartbeats. The wait ends early once
+ * their new fitness reports show that they have space.
  *
  * If all disks are slow, a backoff keeps leadership from rotating endlessly (transfer-backoff.ts).
  */
@@ -72,6 +78,23 @@ export function onStallTimeout(context: Context): void {
     isNamed: false,
     reason: describeImpairment(cause),
   });
+}
+
+/** Ends the wait of a leader with a nearly full disk, if every voter in contact has reported since, and a quorum has space. */
+export function endWaitForSpaceReports(state: RaftState): void {
+  const { timers, now } = state;
+  if (!state.stall.diskNearlyFull || timers.stall === null) return;
+  const configuration = currentConfiguration(state);
+  const present = state.progress.filter(
+    ({ member }) => isVoter(configuration, member) && isInContact(state, member),
+  );
+  if (present.some((progress) => reportOf(state, progress) === undefined)) return;
+  // A peer whose disk is nearly full reports that it is unable, possibly before its heartbeat response tells why.
+  const able = present.filter(
+    (one) => reportsFreeSpace(one) && fitnessOfPeer(state, one).grade !== Grade.unable,
+  );
+  if (isQuorum(configuration, (voter) => able.some(({ member }) => sameMember(member, voter))))
+    timers.stall = Math.min(timers.stall, now + currentBackoffMs(state));
 }
 
 const isWaitingForLeaderDisk = ({ loading, transfer }: Progress): boolean =>

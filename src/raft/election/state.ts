@@ -124,7 +124,7 @@ export interface ReportedFitness {
 
 export interface FitnessState {
   handicaps: readonly Handicap[];
-  /** The latest report of each peer. The list is cleared when this replica is elected. */
+  /** The latest report of each peer. The list is cleared when this replica is elected, and when its disk becomes nearly full. */
   peers: readonly ReportedFitness[];
   /** The latest term in which this replica was the target of a transfer, or 0. */
   transferredTerm: Term;

@@ -13,7 +13,7 @@ import { type Progress, progressOf } from './progress.ts';
  * sending it entries, and it campaigns only after an extra delay (election/election-timer.ts).
  *
  * A leader whose disk is nearly full transfers leadership if the peers that are in contact and report free
- * space form a quorum. Otherwise no other leader could commit anything either. It then remains leader so that
+ * space form a quorum (election/stalled-leader.ts). Otherwise no other leader could commit anything either. It then remains leader so that
  * reads are still served, and refuses proposals, which is more informative than letting them time out.
  *
  * Replicas store the same data, so their disks tend to fill together, and a new leader may run out of space

@@ -244,6 +244,9 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
 
   readonly localFiles: LocalFiles = {
     findLoss: async () => this.#watch?.findLoss() ?? null,
+    measureSpace: async () => {
+      await this.#space?.measure();
+    },
     quarantined: async () => {
       const { platform, directory } = this.#settings;
       return this.#mayHaveQuarantines ? quarantinedFolders(platform.disk, directory, STORAGE_QUARANTINE) : [];

@@ -120,7 +120,7 @@ describe('a leader whose disk is nearly full', () => {
     const cluster = clusterWithLeader();
     cluster.diskSpace('n1', 0);
     expect(cluster.propose('n1', 'x')).toMatchObject({ accepted: false, bound: 'disk-nearly-full' });
-    cluster.run(100);
+    cluster.run(cluster.core('n1').state.options.electionTimeoutMaxMs + 100);
     expect(leaderIds(cluster)).toEqual(['n2']);
     const before = lastOf(cluster, 'n1');
     cluster.propose('n2', 'x');
@@ -144,6 +144,16 @@ describe('a leader whose disk is nearly full', () => {
     cluster.diskSpace('n3', null);
     cluster.run(2_000);
     expect(leaderIds(cluster)).toEqual(['n2']);
+  });
+
+  test('stays leader and grants reads if the other disks fill just after their last heartbeat responses', () => {
+    const cluster = clusterWithLeader();
+    for (const id of ['n1', 'n2', 'n3']) cluster.diskSpace(id, 0);
+    cluster.run(5_000);
+    expect(leaderIds(cluster)).toEqual(['n1']);
+    const read = cluster.read('n1');
+    cluster.run(100);
+    expect(cluster.grantedAt('n1', read)).toBe(commitOf(cluster, 'n1'));
   });
 
   test('stays leader while a voter with space is down, because the rest could not commit', () => {
