@@ -34,11 +34,7 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     'false &&',
   ],
   'expired-calls-fill-the-queue': ['src/node/proposals/proposal-queue.js', 'list.forgetSettled();', ';'],
-  'heir-misses-its-announcement': [
-    'src/node/leadership/fitness-reports.js',
-    'fitness.heir?.term === hardState.term',
-    'false',
-  ],
+  'heir-misses-its-announcement': ['src/node/leadership/fitness-reports.js', '|| hasTransferEnded', ''],
   'idle-leader-wakes-in-the-past': ['src/node/runtime/replica.js', 'core.tick(this.#now(core));', ';'],
   'job-in-a-full-store': ['lab/features/service/job-workload.js', "error.reason !== 'store-full'", 'true'],
   'preferred-leader-fails-late': ['lab/features/progress/lasting-faults.js', 'led.length === 0', 'true'],

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
-# A member with priority 0 is reopening when the leader chooses it. It once took that for an operator's choice, and kept leading.
-# Seed 38 has that timing.
+# A member with priority 0 is reopening when the leader chooses it. It once took that for an operator's choice, and kept leading,
+# because the old leader reopened too before it could repeat its announcement. Seed 36 has that timing.
 name: heir-misses-its-announcement
 cluster:
   failover: {crashes-reported: 0%}

@@ -67,6 +67,7 @@ export class FitnessReports implements BootService {
   /** Whether an answer waits for a measurement of the disk. */
   #isMeasuring = false;
   #isStopped = false;
+  #isTransferring = false;
   #announced: RaftState['fitness']['heir'] = null;
   /** The readings from which the next answer works out whether the state machine is busy. */
   #lastAnswer = { at: 0, busyMs: 0 };
@@ -99,7 +100,11 @@ export class FitnessReports implements BootService {
   /** Runs after every batch, because no event marks a change of fitness. */
   afterDrain(): boolean {
     const state = this.#state;
-    if (state.fitness.heir !== this.#announced) this.#announceHeir();
+    // The heir may be down when a transfer begins, and still get a repeated TimeoutNow. It is up when its campaign ends the
+    // transfer, which is the last chance to tell it if this replica then closes or reopens.
+    const hasTransferEnded = this.#isTransferring && state.leadershipTransfer === null;
+    this.#isTransferring = state.leadershipTransfer !== null;
+    if (state.fitness.heir !== this.#announced || hasTransferEnded) this.#announceHeir();
     const isBehind = this.#backlog.update();
     if (isBehind !== state.fitness.handicaps.includes('apply-backlog'))
       this.#parts.input((now, core) => core.setHandicap(now, 'apply-backlog', isBehind));

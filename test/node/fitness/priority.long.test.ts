@@ -127,12 +127,27 @@ describe('a leader with a low priority', () => {
       expect(cluster.transfers).toEqual([]);
     }));
 
-  it('hands over although it has missed the announcement that no operator chose it', () =>
+  it('hands over although it has missed both announcements that no operator chose it', () =>
     SlowCluster.play(async (cluster) => {
       await cluster.lead('n1', { n1: 100, n2: 0, n3: 0 });
       let announcements = 0;
-      cluster.fate = (message) => (extensionIn(message)?.topic === 'heir' && ++announcements === 1 ? 0 : 1);
+      cluster.fate = (message) => (extensionIn(message)?.topic === 'heir' && ++announcements <= 2 ? 0 : 1);
       await cluster.stop('n1');
+      await cluster.start('n1', options(100));
+      await cluster.sleep(10_000);
+      expect(cluster.leader.id).toBe('n1');
+    }));
+
+  it('hands over although it has missed the first announcement, and its predecessor restarts before it can ask', () =>
+    SlowCluster.play(async (cluster) => {
+      await cluster.lead('n1', { n1: 100, n2: 0, n3: 0 });
+      let announcements = 0;
+      cluster.fate = (message) => {
+        const topic = extensionIn(message)?.topic;
+        return topic === 'fitness' || (topic === 'heir' && ++announcements === 1) ? 0 : 1;
+      };
+      await cluster.stop('n1');
+      cluster.fate = () => 1;
       await cluster.start('n1', options(100));
       await cluster.sleep(10_000);
       expect(cluster.leader.id).toBe('n1');
