@@ -92,7 +92,8 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
   queryContext: LazyQueryContext | null = null;
   readonly recipient: ReadRecipient | undefined;
   readonly #owner: ReadOwner<Query, Answer>;
-  readonly #caller: Caller<Answer>;
+  /** Set to null with the answer, which it holds. A batch refers to its reads until the last one ends, and would keep all their answers. */
+  #caller: Caller<Answer> | null;
 
   constructor(owner: ReadOwner<Query, Answer>, args: ReadArguments<Query, Answer>, limits: RequestLimits) {
     this.query = args.query;
@@ -121,12 +122,13 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
   onSucceeded(answer: Answer): void {
     this.#owner.onSettled(this, null);
     this.recipient?.onAnswer(answer);
-    this.#caller.resolve(answer);
+    this.#caller?.resolve(answer);
+    this.#caller = null;
   }
 
   onFailed(error: unknown): void {
     this.#owner.onSettled(this, { error });
-    this.#caller.reject(error);
+    this.#caller?.reject(error);
     this.queryContext?.abort(error);
   }
 }

@@ -1,9 +1,12 @@
-import { CommandRefused, cell, defineStateMachine, msgpackCodec, table } from 'kontiki';
+import { CommandRefused, cell, defineStateMachine, msgpackCodec, RaftNode, table } from 'kontiki';
 import { connect } from 'kontiki/client';
 import { Coordinator, coordination } from 'kontiki/coordination';
-import { describe, expect, it } from 'vitest';
+import { memoryStorage } from 'kontiki/storage';
+import { memoryNetwork } from 'kontiki/transport';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { deploy } from '../../definition/cluster.ts';
 import { Viewer } from '../../definition/watches/board.ts';
+import { stillHeld } from '../../support/garbage.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 
 const LIMIT = 100_000;
@@ -278,3 +281,20 @@ it('a member refuses a list of keys that exceeds the limit, but not its pages, a
       await Promise.all([own.close(), remote.close()]);
     },
   ));
+
+it('a node keeps no answer while a read of the same turn is still pending', async () => {
+  const slow = Promise.withResolvers();
+  const node = await RaftNode.open({
+    id: 'a',
+    bootstrap: { members: [{ id: 'a', address: 'a' }] },
+    storage: memoryStorage(),
+    transport: memoryNetwork().transport('a'),
+    stateMachine: { apply() {}, query: (isSlow) => (isSlow ? slow.promise : {}) },
+  });
+  onTestFinished(() => node.close());
+  const pending = node.read(true);
+  const answer = await node.read(false).then((one) => new WeakRef(one));
+  expect(await stillHeld(new Map([['the answer', answer]]), 0)).toEqual([]);
+  slow.resolve(1);
+  expect(await pending).toBe(1);
+});
