@@ -219,11 +219,7 @@ export class Service<Value = unknown, Module = unknown>
     this.#monitor = new HealthMonitor(this.id, this.#clock, this.#logger, () => this.#observe());
     this.#stopLogging = platform.logProcessWarnings?.(this.#logger);
     try {
-      const keys = this.#connect('default');
-      // This thread decodes the values of keys, and would end its member with it.
-      if (settings.role !== 'client')
-        weightLimits.set(keys, new WeightLimit(platform.heap ?? null, options.node?.requestWeightMax));
-      const coordinator = new Coordinator<Value>(keys, {
+      const coordinator = new Coordinator<Value>(this.#connect('default'), {
         logger: this.#logger,
         platform,
         ...options.coordinator,
@@ -464,7 +460,7 @@ export class Service<Value = unknown, Module = unknown>
   }
 
   #connect(group: ServiceGroup, codecs: object = {}, progress?: AnyClientSettings['progress']): AnyClient {
-    const { requestTimeoutMs, pendingRequestsMax } = this.#options.node ?? {};
+    const { requestTimeoutMs, pendingRequestsMax, requestWeightMax } = this.#options.node ?? {};
     const options = { ...codecs, group, requestTimeoutMs, pendingRequestsMax };
     const stoppedBy = (): unknown => this.#stoppedBy.get(group);
     const own = {
@@ -475,6 +471,9 @@ export class Service<Value = unknown, Module = unknown>
     };
     const client = new Client({ ...this.#member.clientSettings(options, this.id), ...own });
     this.#clients.set(group, client);
+    // This thread collects the pages of keys and the results of a transaction's batch, and would end its member with them.
+    if (group !== 'machine' && !(this.#member instanceof RemoteMembers))
+      weightLimits.set(client, new WeightLimit(this.#platform.heap ?? null, requestWeightMax));
     if (group === 'machine') this.#machine = this.#calls.counted(group, client, ['propose', 'read']);
     return client;
   }

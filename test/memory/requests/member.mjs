@@ -5,7 +5,12 @@ const { project, ...options } = JSON.parse(process.argv[2]);
 process.on('disconnect', () => process.exit());
 const service = await createRequire(`${project}/package.json`)('kontiki/service').start(options);
 
-async function call({ count, sql, list }) {
+async function call({ count, sql, list, together, batch }) {
+  if (together !== undefined) return Promise.all(together.map((one) => call(one)));
+  if (batch !== undefined) {
+    const transaction = await service.sql.transaction();
+    return (await transaction.batch(batch).finally(() => transaction.close())).length;
+  }
   if (sql !== undefined) return (await service.sql.execute(sql)).rows.length;
   if (list !== undefined) return (await service.kv.list(list)).entries.length;
   // Each item weighs 472 bytes.

@@ -64,6 +64,18 @@ describe('members with heaps of 128 MiB', { timeout: 300_000 }, () => {
     expectAllToRun();
   });
 
+  it('answer concurrent SELECTs that would not fit together, and refuse them as the batch of a transaction', async () => {
+    const { readFrom, expectAllToRun } = await realCluster([SMALL]);
+    await readFrom(0, { sql: 'CREATE TABLE users (id INTEGER PRIMARY KEY)' });
+    await readFrom(0, { sql: insertUsers(80_000) });
+    const batch = Array(24).fill('SELECT id FROM users');
+    expect(await readFrom(0, { together: batch.map((sql) => ({ sql })) })).toEqual(batch.map(() => 80_000));
+    expect(await readFrom(0, { batch })).toMatchObject({
+      message: expect.stringMatching(/^SQLITE_TOOBIG: .*requestWeightMax/),
+    });
+    expectAllToRun();
+  });
+
   it("refuse a list of keys whose values would fill the heap of the application's thread", async () => {
     const { endpoints, readFrom, expectAllToRun } = await realCluster([SMALL]);
     const client = connect({ members: endpoints, requestTimeoutMs: 120_000 });

@@ -42,3 +42,18 @@ it('a member with a lower limit applies a write that its leader has accepted', a
   await client().execute(insert(ROWS_MAX + 1));
   expect(await valuesOf(client(1), 'SELECT count(*) FROM t')).toEqual([[ROWS_MAX + 1]]);
 });
+
+it("the results of a transaction's batch count together, and a script keeps none", async () => {
+  const { client } = await sqlCluster({ requestWeightMax: [LIMIT], migrations: ['CREATE TABLE t (id)'] });
+  const db = client();
+  const transaction = await db.transaction();
+  await expect(transaction.batch([select(ROWS_MAX), select(1)])).rejects.toMatchObject({
+    ...TOO_HEAVY,
+    statementIndex: 1,
+  });
+  expect(await transaction.batch([select(ROWS_MAX - 1), insert(1)])).toHaveLength(2);
+  await transaction.executeMultiple(`${select(ROWS_MAX)}; ${select(ROWS_MAX)}`);
+  await expect(transaction.batch([select(ROWS_MAX), insert(1)])).rejects.toMatchObject(TOO_HEAVY);
+  await expect(transaction.commit()).rejects.toMatchObject({ code: 'TRANSACTION_CLOSED' });
+  expect(await valuesOf(db, 'SELECT count(*) FROM t')).toEqual([[0]]);
+});

@@ -1,6 +1,7 @@
 import { CommandRefused, ProposalDropped, ReadFailed, SessionExpired } from '../../../common/errors.ts';
 import { knownToBeLong, type ReadOptions } from '../../../common/requests/read-options.ts';
 import type { ProposeOptions } from '../../../common/requests/request.ts';
+import { weightLimits } from '../../../common/requests/weight-limit.ts';
 import type { ClientSession } from '../../../node/sessions/client-session.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { Timer } from '../../../platform/timer.ts';
@@ -59,6 +60,11 @@ export class ClusterLink {
     this.#tickets = new TicketLimit(clock);
     this.#cluster = cluster;
     this.#options = { timeoutMs, forward: true };
+  }
+
+  /** The limit for the results that one call collects. Only a member's process has one. */
+  get resultWeightMax(): number {
+    return weightLimits.get(this.#cluster)?.maxOf('query') ?? Number.POSITIVE_INFINITY;
   }
 
   async propose<Result>(plain: SqlCommand): Promise<Result> {

@@ -1,8 +1,8 @@
 import { messageOf } from '../../../platform/thrown-value.ts';
 import { Timer } from '../../../platform/timer.ts';
 import { statementsOf } from '../../rules/sql-text.ts';
-import type { Answer, TransactionWrite, Turn, WireStatement } from '../protocol/protocol.ts';
-import { refusalIn } from '../protocol/refusals.ts';
+import type { Answer, TransactionWrite, Turn, WireResult, WireStatement } from '../protocol/protocol.ts';
+import { refusalIn, refusalOfWeight, weightOfResults } from '../protocol/refusals.ts';
 import {
   decodeResult,
   encodeStatement,
@@ -53,6 +53,14 @@ export interface TransactionSettings {
   onEnded(): void;
 }
 
+/** The statements of one call. */
+interface Run {
+  /** The number of those that have succeeded. */
+  count: number;
+  /** Gets the result of each. If it throws, that statement counts as failed. */
+  keep(result: ResultSet, encoded: WireResult): void;
+}
+
 const OFFER_GROWTH = 4;
 const LOCAL = { consistency: 'local' } as const;
 
@@ -88,12 +96,31 @@ export class Transaction implements SqlTransaction {
 
   async execute(statement: InStatement, args?: InArgs): Promise<ResultSet> {
     const encoded = [encodeStatement(statement, args)];
-    return (await this.#runAll(encoded, (error) => locatedInBatch(error, encoded, 0)))[0] as ResultSet;
+    const results: ResultSet[] = [];
+    await this.#runAll(
+      encoded,
+      (error) => locatedInBatch(error, encoded, 0),
+      (result) => results.push(result),
+    );
+    return results[0] as ResultSet;
   }
 
   async batch(statements: readonly InStatement[]): Promise<ResultSet[]> {
     const encoded = statements.map((statement) => encodeStatement(statement));
-    return this.#runAll(encoded, (error, position) => locatedInBatch(error, encoded, position));
+    const [results, weightMax]: [ResultSet[], number] = [[], this.#link.resultWeightMax];
+    let weight = 0;
+    // The replica weighs each result by itself, but the caller gets them together.
+    const keep: Run['keep'] = (result, wire) => {
+      weight += weightOfResults([wire]);
+      const tooLarge = refusalOfWeight(weight, weightMax);
+      if (tooLarge === null) return void results.push(result);
+      // The commit would run this write although it has failed.
+      if (roleOf((encoded[results.length] as WireStatement)[0]) !== 'query')
+        void this.#abandon('the result of one of its writes was too large');
+      throw new SqlError(tooLarge);
+    };
+    await this.#runAll(encoded, (error, position) => locatedInBatch(error, encoded, position), keep);
+    return results;
   }
 
   async executeMultiple(sql: string): Promise<void> {
@@ -102,6 +129,7 @@ export class Transaction implements SqlTransaction {
     await this.#runAll(
       statements.map(({ text }) => [text, []]),
       (error, position) => locatedInScript(error, sql, offsets, position),
+      () => {},
     );
   }
 
@@ -131,24 +159,24 @@ export class Transaction implements SqlTransaction {
   #runAll(
     statements: readonly WireStatement[],
     locate: (error: unknown, position: number) => unknown,
-  ): Promise<ResultSet[]> {
+    keep: Run['keep'],
+  ): Promise<void> {
     return this.#inOrder(async () => {
-      const results: ResultSet[] = [];
+      const run = { count: 0, keep };
       try {
-        for (let countMax = statements.length; results.length < statements.length;) {
-          const from = results.length;
+        for (let countMax = statements.length; run.count < statements.length;) {
+          const from = run.count;
           await this.#run(
             statements[from] as WireStatement,
             this.#following(statements, from, countMax),
-            results,
+            run,
           );
           // The writes that the writer leaves out are sent again, so a step offers few more than the last has run.
-          countMax = OFFER_GROWTH * (results.length - from);
+          countMax = OFFER_GROWTH * (run.count - from);
         }
       } catch (error) {
-        throw locate(error, results.length);
+        throw locate(error, run.count);
       }
-      return results;
     });
   }
 
@@ -170,8 +198,8 @@ export class Transaction implements SqlTransaction {
     return end > from + 1 ? statements.slice(from + 1, end) : undefined;
   }
 
-  /** Runs a statement and some of those that follow it. `results` grows by the number of those that have succeeded. */
-  async #run(statement: WireStatement, following: Step['following'], results: ResultSet[]): Promise<void> {
+  /** Runs a statement and some of those that follow it. */
+  async #run(statement: WireStatement, following: Step['following'], run: Run): Promise<void> {
     this.#assertOpen();
     const role = roleOf(statement[0]);
     if (role === 'transaction') throw misuse('end a transaction with commit() or rollback()');
@@ -183,8 +211,11 @@ export class Transaction implements SqlTransaction {
     if (role !== 'query')
       for (let at = 0; at < succeeded + Number(hasFailed); at += 1)
         this.#writes.push([following?.[at - 1] ?? statement, at === succeeded]);
-    if (hasFailed) results.length += succeeded;
-    for (const result of resultsOf(answer)) results.push(decodeResult(result, this.#settings.intMode));
+    if (hasFailed) run.count += succeeded;
+    for (const result of resultsOf(answer)) {
+      run.keep(decodeResult(result, this.#settings.intMode), result);
+      run.count += 1;
+    }
   }
 
   /** Makes the checks of the commit in advance, so that a violated constraint does not fail the successors too. */

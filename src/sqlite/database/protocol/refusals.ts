@@ -73,7 +73,13 @@ export function refusalOfSize(
   const bytes = sizeOf(results);
   if (bytes > RESULT_BYTES_MAX)
     return refusal('TOOBIG', `the result is larger than ${RESULT_BYTES_MAX} bytes: read it in pages`);
-  const weight = WEIGHT_PER_BYTE_MAX * bytes > weightMax ? weightOfResults(results) : 0;
+  return WEIGHT_PER_BYTE_MAX * bytes > weightMax
+    ? refusalOfWeight(weightOfResults(results), weightMax)
+    : null;
+}
+
+/** Returns null if the weight is within the limit. */
+export function refusalOfWeight(weight: number, weightMax: number): Failure | null {
   if (weight <= weightMax) return null;
   return refusal(
     'TOOBIG',
