@@ -4,15 +4,20 @@ import { isWord, type ParsedStatement } from './sql-text.ts';
 
 /** The columns whose rows a foreign key deletes or changes when their parent is dropped. It has none while the keys are off. */
 const CHILD_KEYS = `SELECT own.name AS child, key."from" AS name, key."table" AS parent
-  FROM main.sqlite_schema AS own, pragma_foreign_key_list(own.name) AS key, pragma_foreign_keys AS setting
+  FROM main.sqlite_schema AS own, pragma_foreign_key_list(own.name, 'main') AS key, pragma_foreign_keys AS setting
   WHERE setting.foreign_keys AND own.type = 'table' AND key.on_delete NOT IN ('NO ACTION', 'RESTRICT')
     AND lower(own.name) <> lower(parent)`;
 
-/** A column of a foreign key, and how many of its rows had a parent before a `DROP TABLE`. */
-interface ChildKey {
-  readonly table: string;
-  readonly column: string;
+interface Counts {
   readonly rows: number;
+  /** The number of rows that have a parent. It is null if the column is gone. */
+  readonly children: number | null;
+}
+
+/** A column of a foreign key, and its counts before a `DROP TABLE`. */
+interface ChildKey extends Counts {
+  readonly table: string;
+  column: string;
   /** Whether a later statement has named the table. */
   wasUsed: boolean;
 }
@@ -52,9 +57,23 @@ export class CascadingDrops {
     if (this.#losses === null) return run;
     const isDrop = isWord(tokens[0], 'drop') && isWord(tokens[1], 'table');
     if (isDrop) return () => this.#drop(looseName(tokens.at(-1)?.text), run);
-    for (const loss of this.#losses)
-      loss.wasUsed ||= tokens.some(({ text }) => looseName(text) === looseName(loss.table));
-    return run;
+    const used = this.#losses.filter(({ table }) =>
+      tokens.some(({ text }) => looseName(text) === looseName(table)),
+    );
+    for (const loss of used) loss.wasUsed = true;
+    return used.length > 0 && isWord(tokens[0], 'alter') ? () => this.#alter(used, run) : run;
+  }
+
+  /** Follows a renamed column, which would otherwise count as dropped. */
+  #alter<T>(losses: readonly ChildKey[], run: () => T): T {
+    const before = losses.map((loss) => [loss, this.#columnsOf(loss.table)] as const);
+    const result = run();
+    for (const [loss, earlier] of before) {
+      const columns = this.#columnsOf(loss.table);
+      if (columns.length === earlier.length)
+        loss.column = columns[earlier.indexOf(loss.column)] ?? loss.column;
+    }
+    return result;
   }
 
   #drop<T>(dropped: string, run: () => T): T {
@@ -65,7 +84,7 @@ export class CascadingDrops {
       const [table, column] = [String(child), String(name)];
       return looseName(table) === dropped
         ? []
-        : { table, column, rows: this.#count(table, column), wasUsed: false };
+        : { table, column, ...this.#count(table, column), wasUsed: false };
     });
     const result = run();
     // A child that was used after its loss may have been copied, as in a rebuild. Any other was meant to go.
@@ -74,17 +93,26 @@ export class CascadingDrops {
     return result;
   }
 
-  #hasLostRows({ table, column, rows }: ChildKey): boolean {
-    return this.#count(table, column) < rows;
+  /** The values of a dropped column are meant to go, but the rows that a cascade has deleted are not. */
+  #hasLostRows(before: ChildKey): boolean {
+    const { rows, children } = this.#count(before.table, before.column);
+    return children === null ? rows < before.rows : children < (before.children ?? 0);
   }
 
-  /** Counts the rows that have a parent. A table that is gone has none, but a column that was dropped has lost nothing. */
-  #count(table: string, column: string): number {
-    const columns = 'SELECT max(name = ? COLLATE NOCASE) AS has FROM pragma_table_xinfo(?)';
-    const has = prepare(this.#connection, columns).get(column, table)?.has;
-    if (!has) return has === null ? 0 : Number.POSITIVE_INFINITY;
-    const count = `SELECT count(${quoteName(column)}) AS n FROM main.${quoteName(table)}`;
-    return Number(prepare(this.#connection, count).get()?.n);
+  /** A table that is gone has no rows. */
+  #count(table: string, column: string): Counts {
+    const columns = this.#columnsOf(table);
+    if (columns.length === 0) return { rows: 0, children: 0 };
+    const name = columns.find((one) => looseName(one) === looseName(column));
+    const children = name === undefined ? 'NULL' : `count(${quoteName(name)})`;
+    const sql = `SELECT count(*) AS total, ${children} AS children FROM main.${quoteName(table)}`;
+    const counts = prepare(this.#connection, sql).get();
+    return { rows: Number(counts?.total), children: name === undefined ? null : Number(counts?.children) };
+  }
+
+  #columnsOf(table: string): string[] {
+    const columns = prepare(this.#connection, "SELECT name FROM pragma_table_xinfo(?, 'main')").all(table);
+    return columns.map(({ name }) => String(name));
   }
 }
 

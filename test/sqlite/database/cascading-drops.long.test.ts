@@ -72,3 +72,22 @@ it('a write may drop a parent if it deals with the children, or has turned the k
   await sql.executeMultiple(['PRAGMA foreign_keys = OFF', ...rebuild].join(';'));
   expect(await ordersOf(sql)).toEqual([[2]]);
 });
+
+it('a later change to the column of the key hides no loss, and neither does a temporary table', async () => {
+  const sql = (await sqlCluster()).client();
+  const schemaWith = (action) => `${schemaOf('users', action)}; ALTER TABLE orders ADD COLUMN cents`;
+  const [rebuild, dropKey] = [rebuildOf('users'), 'ALTER TABLE orders DROP COLUMN user'];
+  for (const [action, statements] of [
+    ['CASCADE', [...rebuild, 'ALTER TABLE orders RENAME COLUMN user TO buyer']],
+    ['SET NULL', [...rebuild, 'ALTER TABLE orders RENAME user TO buyer']],
+    ['CASCADE', ['DROP TABLE users', dropKey]],
+    ['CASCADE', ['CREATE TEMP TABLE orders (other)', ...rebuild]],
+  ]) {
+    await sql.executeMultiple(schemaWith(action));
+    await expect(inTransaction(sql, statements)).rejects.toThrow('would delete or change rows of orders');
+    expect(await ordersOf(sql)).toEqual([[2]]);
+  }
+  await sql.executeMultiple(schemaWith('SET NULL'));
+  await inTransaction(sql, ['DROP TABLE users', dropKey]);
+  expect(await valuesOf(sql, 'SELECT count(*) FROM orders')).toEqual([[2]]);
+});
