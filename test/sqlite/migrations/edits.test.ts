@@ -47,3 +47,18 @@ it('an edit with which 0.12.0 ran is only reported, and the next one stops the s
     expect(cluster.status.warnings).toEqual([expect.stringContaining('migration 1 was edited')]);
     expect(await refusalOf(cluster, [`${UNIQUE} STRICT`])).toContain('1 was edited');
   }));
+
+it('a squash starts although the last start lacked its file, but an edit of that file does not', () =>
+  alone(async (cluster) => {
+    const { '3.sql': _, ...earlier } = FILES;
+    for (const release of [FILES, earlier]) await cluster.deploy(release);
+    expect(await refusalOf(cluster, { ...earlier, '3.sql': step('c') })).toContain('3.sql was edited');
+    expect(await refusalOf(cluster, { '3.sql': `${FIRST}; ${step('a')}${step('b')}` })).toBe('started');
+  }));
+
+it('an edit is not taken for a squash because the file before it was renamed', () =>
+  alone(async (cluster) => {
+    await cluster.deploy(FILES);
+    const edited = { '1.sql': FIRST, '2_renamed.sql': step('a'), '3.sql': step('c') };
+    expect(await refusalOf(cluster, edited)).toContain('3.sql was edited');
+  }));

@@ -92,9 +92,11 @@ export class RememberedSteps {
       position < 0 ? last.some((one) => one.statementsHash === own) : last[position]?.statementsHash === own
     )
       return false;
-    // A squash has the name of the last file that it replaces, so the file before it has just been deleted.
-    const before = last[position - 1]?.name ?? null;
-    return before === null || this.steps.current.some(({ name }) => name === before);
+    // A squash has the name of the last file that it replaces, so the file before it has just been deleted. After a rollback, the
+    // last start has not listed that name.
+    const before = position < 0 ? last.at(-1) : last[position - 1];
+    if (before === undefined || before.name === null) return true;
+    return this.steps.current.some(({ name, hash }) => name === before.name || hash === before.hash);
   }
 
   async #save(applied: readonly Remembered[]): Promise<void> {
