@@ -2,7 +2,7 @@
 
 /** Each pattern takes linear time. A word inside a path stays, because Docker names its volumes in hexadecimal. */
 const CREDENTIALS = [
-  /(?<=KONTIKI_SECRET=)\S+/g,
+  /(?<=_(?:SECRET|KEY|TOKEN|PASSWORD) ?= ?)\S+/gi,
   // The output of `kontiki secret`, or its beginning at the end of a shortened value.
   /(?<![\w/\\])(?:[\da-f]{32,}|[\da-f]{8,}(?=\.\.\."))/gi,
   // 32 bytes in base64.
@@ -11,8 +11,20 @@ const CREDENTIALS = [
   /(?<=:\/\/[^\s:/@]{0,64}:)[^\s/@]+(?=@)/g,
 ];
 
+/** A word of base64 or base64url that is long enough for a secret, or its beginning at the end of a shortened value. */
+const LONG_WORD = /(?<![\w+/\\.-])[\w+-](?:[\w+/-]{31,}|[\w+/-]{15,}(?=\.\.\."))/g;
+const HIDDEN = '[not shown]';
+
 export function hideCredentials(message: string): string {
-  return CREDENTIALS.reduce((text, pattern) => text.replace(pattern, '[not shown]'), message);
+  return CREDENTIALS.reduce((text, pattern) => text.replace(pattern, HIDDEN), message).replace(
+    LONG_WORD,
+    (word) => (looksRandom(word) ? HIDDEN : word),
+  );
+}
+
+/** Each case makes up two fifths of random base64. A name or a path has far fewer letters of one of them. */
+function looksRandom(word: string): boolean {
+  return [/[^A-Z]/g, /[^a-z]/g].every((others) => word.replace(others, '').length > word.length / 5);
 }
 
 /** Whether an environment variable may hold the cluster's secret, even under a wrong name. No child process needs it. */

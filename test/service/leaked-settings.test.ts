@@ -72,37 +72,49 @@ describe('two variables on one line of an env file', () => {
   });
 });
 
-describe.each([HEX, BASE64])('the secret %s in the wrong place', (secret) => {
-  const expectHidden = (text: string): void => {
-    expect(text).toContain('[not shown]');
-    expect(text).not.toContain('5ec4e75e');
-    expect(text).not.toContain('Qx+9');
-  };
+describe.each([HEX, BASE64, 'Qx+9'.repeat(16), `_${'Qx-9'.repeat(10)}`])(
+  'the secret %s in the wrong place',
+  (secret) => {
+    const expectHidden = (text: string): void => {
+      expect(text).toContain('[not shown]');
+      expect(text).not.toContain('5ec4e75e');
+      expect(text).not.toMatch(/Qx.9/);
+    };
 
-  it.each(['ID', 'ROLE', 'ENDPOINTS', 'CERTS', 'PLAIN', 'LISTEN', 'INSECURE'])(
-    'is not shown by a start, in KONTIKI_%s',
-    (name) => expectHidden(errorOf({ [`KONTIKI_${name}`]: secret })),
-  );
+    it.each(['ID', 'ROLE', 'ENDPOINTS', 'CERTS', 'PLAIN', 'LISTEN', 'INSECURE'])(
+      'is not shown by a start, in KONTIKI_%s',
+      (name) => expectHidden(errorOf({ [`KONTIKI_${name}`]: secret })),
+    );
 
-  it.each(['--endpoints=a=', '--config=', '--key=', '--timeout='])(
-    'is not shown by a command, in %s',
-    async (flag) => expectHidden(await refusalOf({}, flag + secret)),
-  );
+    it.each(['--endpoints=a=', '--config=', '--key=', '--timeout='])(
+      'is not shown by a command, in %s',
+      async (flag) => expectHidden(await refusalOf({}, flag + secret)),
+    );
 
-  it('is not shown by a start, a client or a transport that get a joined value as an option', () => {
-    const joined = `127.0.0.1:1 KONTIKI_SECRET=${secret}`;
-    expectHidden(errorOf({}, { endpoints: `a=${joined}` }));
-    expectHidden(inspect(thrownBy(() => connect({ members: [`a=${joined}`] }))));
-    expectHidden(inspect(thrownBy(() => tcpTransport({ listen: joined }))));
-  });
-});
+    it('is not shown by a start, a client or a transport that get a joined value as an option', () => {
+      const joined = `127.0.0.1:1 KONTIKI_SECRET=${secret}`;
+      expectHidden(errorOf({}, { endpoints: `a=${joined}` }));
+      expectHidden(inspect(thrownBy(() => connect({ members: [`a=${joined}`] }))));
+      expectHidden(inspect(thrownBy(() => tcpTransport({ listen: joined }))));
+    });
+  },
+);
 
 it('an error shows neither the password of a URL nor the beginning of a secret in a shortened value', () => {
   expect(errorOf({ KONTIKI_ENDPOINTS: 'a=https://me:hunter2@one:1' })).toContain('me:[not shown]@one:1');
   expect(errorOf({ KONTIKI_PLAIN: `${'x'.repeat(60)} ${HEX}` })).toContain('x [not shown]...');
 });
 
-it.each([`/var/lib/docker/volumes/${HEX}`, 'theCertificatesOfTheProductionClusterInTheEast'])(
-  'an error shows the harmless value %s',
-  (KONTIKI_CERTS) => expect(errorOf({ KONTIKI_CERTS })).toContain(KONTIKI_CERTS.slice(0, 70)),
+it.each(['member;SESSION_KEY=', 'memberAPI_TOKEN=', 'member kontiki_secret=', 'member KONTIKI_SECRET = '])(
+  'an error does not show the value after %s',
+  (start) => expect(errorOf({ KONTIKI_ROLE: `${start}hunter2` })).toContain(`${start}[not shown]`),
+);
+
+it.each([
+  `/var/lib/docker/volumes/${HEX}`,
+  'theCertificatesOfTheProductionClusterInTheEast',
+  '/srv/ACME/PRODUCTION/EAST/certificates',
+  'THE_CERTIFICATES_OF_THE_PRODUCTION_CLUSTER',
+])('an error shows the harmless value %s', (KONTIKI_CERTS) =>
+  expect(errorOf({ KONTIKI_CERTS })).toContain(KONTIKI_CERTS.slice(0, 70)),
 );
