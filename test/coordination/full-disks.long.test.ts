@@ -125,6 +125,8 @@ describe('disks that another program fills to the last byte', () => {
   async function preallocating() {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.world.simulation.zerosAheadBytes = 64 * KIB;
+    // With the default timeouts, the leader's attempts to hand over would coincide with its measurements.
+    cluster.options.raft = { electionTimeoutMinMs: 400, electionTimeoutMaxMs: 700 };
     await cluster.startAll();
     const { leader } = cluster;
     const { kv } = cluster.user(leader.id).coordinator;
@@ -166,6 +168,17 @@ describe('disks that another program fills to the last byte', () => {
     expect(await cluster.settle(reading)).toMatchObject({ value: 1 });
     expect(transfers).toEqual([]);
     expect(cluster.nodes.map((node) => node.status().disk.nearlyFull)).toEqual([true, true, true]);
+  });
+
+  it.each([0, 250, 500, 750])('move no leader if all get space again after %i ms', async (delayMs) => {
+    const { cluster, kv, transfers, writeUntilRefused } = await preallocating();
+    const undos = cluster.ids.map((id) => cluster.world.machine(id).device.fill(0));
+    await writeUntilRefused();
+    await cluster.sleep(2000 + delayMs);
+    for (const undo of undos) undo();
+    await cluster.sleep(3000);
+    await cluster.settle(kv.put('flag', 2));
+    expect(transfers).toEqual([]);
   });
 
   it('make a leader hand over at once if only its own is full', async () => {

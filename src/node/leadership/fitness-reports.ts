@@ -137,6 +137,8 @@ export class FitnessReports implements BootService {
         if (!state.progress.some(({ member }) => member.id === id)) this.#asked.delete(id);
       this.#asked.set(progress.member.id, { boot: progress.boot, at: now, forSpace: this.#asksForSpace });
       this.#send(progress.member);
+      // Space may have been freed on all disks. The leader must not be the last to know, or it would hand over for nothing.
+      if (this.#asksForSpace) void this.#parts.files?.measureSpace();
     }
   }
 
