@@ -72,7 +72,7 @@ export type {
   SubscribeOptions,
   Subscription,
 } from './common/subscriptions/subscription.ts';
-export type { IdempotencyOptions } from './definition/calls.ts';
+export type { BindOptions, IdempotencyOptions } from './definition/calls.ts';
 export { type Definition, defineStateMachine, type Handlers } from './definition/define.ts';
 export type { DefinedCall } from './definition/envelope.ts';
 export type { HandlerMeta } from './definition/handler-meta.ts';

@@ -9,6 +9,7 @@ export const shortGate: readonly string[] = [
   'test/node/',
   'test/transport/',
   'test/promises/',
+  'test/callers/',
   // Users load the packed bundle, whereas most tests load the separate modules.
   'test/package/first-use.long.test.ts',
   // These test definitions. Those that keep a core busy for minutes would starve the others, so they wait for the full gate.

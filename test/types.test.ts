@@ -67,6 +67,7 @@ it('an option set to undefined is treated as omitted', async () => {
   };
   const undefinedTcpOptions: UndefinedOptions<TcpTransportOptions> = {
     advertise: undefined,
+    revoked: undefined,
     queueBytesMax: undefined,
     frameBytesMax: undefined,
     clientConnectionsMax: undefined,

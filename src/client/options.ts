@@ -59,7 +59,7 @@ export interface ClientOptions<Command, Result, Query, Answer> {
    * never resent, and fails with `OutcomeUnknown`. Default: `fail`.
    */
   readonly whenClusterChanges?: 'fail' | 'follow' | undefined;
-  /** The cluster's secret. Of several, the first is presented and all are trusted. */
+  /** The cluster's secret, or a credential from `createCredential`. Of several secrets, the first is presented and all are trusted. */
   readonly secret?: string | readonly string[] | undefined;
   /**
    * The TLS settings for a cluster that uses certificates, with a client certificate issued by the cluster's

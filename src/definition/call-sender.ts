@@ -14,6 +14,7 @@ import {
   type Envelope,
   FORMAT,
   ORIGINAL_FORMAT,
+  withOrigin,
 } from './envelope.ts';
 import type { Plan } from './plan.ts';
 import { malformedCall } from './refusals.ts';
@@ -58,16 +59,26 @@ const askedFormats = new WeakMap<object, CallFormat>();
 export class CallSender {
   readonly #plan: Plan;
   readonly #target: object;
+  readonly #user: string | undefined;
 
-  constructor(plan: Plan, target: object) {
+  constructor(plan: Plan, target: object, user?: string) {
     this.#plan = plan;
     this.#target = target;
+    this.#user = user;
   }
 
   /** @throws CommandRefused if the input or the key is invalid. */
   callOf(name: string, given: unknown, key?: string): Call {
     this.#checkWeight(name, given);
-    return callOf(this.#plan, name, given, key, askedFormats.get(this.#target));
+    if (this.#user !== undefined && this.#plan.replicate === 'commands' && this.#plan.commands.has(name))
+      throw new ProposalDropped("a command can have a user only with `replicate: 'writes'`", {
+        reason: 'not-allowed',
+      });
+    return this.#callOf(name, given, key, askedFormats.get(this.#target));
+  }
+
+  #callOf(name: string, given: unknown, key: string | undefined, format: CallFormat | undefined): Call {
+    return callOf(this.#plan, name, given, key, format, this.#user);
   }
 
   /** A call copies its input, so a member refuses one of its own that is too heavy before that. */
@@ -91,7 +102,7 @@ export class CallSender {
     if (obstacle !== null) throw obstacle;
     const other = format === FORMAT ? ORIGINAL_FORMAT : FORMAT;
     askedFormats.set(this.#target, other);
-    return { ...callOf(this.#plan, name, original, key, other), attempts: attempts + 1 };
+    return { ...this.#callOf(name, original, key, other), attempts: attempts + 1 };
   }
 
   /**
@@ -102,7 +113,7 @@ export class CallSender {
   shortened({ format, name, original, key, attempts }: Call, error: unknown): Call {
     const isTooLarge = isInstance(error, ProposalDropped) && error.reason === 'too-large';
     if (!isTooLarge || format === FORMAT || !this.#plan.inputs.has(name)) throw error;
-    return { ...callOf(this.#plan, name, original, key, FORMAT), obstacle: error, attempts };
+    return { ...this.#callOf(name, original, key, FORMAT), obstacle: error, attempts };
   }
 }
 
@@ -117,6 +128,7 @@ export function callOf(
   given: unknown,
   key?: string,
   asked: CallFormat = plan.replicate === 'writes' ? ORIGINAL_FORMAT : FORMAT,
+  user?: string,
 ): Call {
   const schema = plan.inputs.get(name)?.['~standard'];
   const copy = schema === undefined ? copyData : copyForSchema;
@@ -125,11 +137,11 @@ export function callOf(
   const isData = obstacle === null;
   const format = isData ? asked : FORMAT;
   const seal = (input: unknown): DefinedCall => {
-    if (key === undefined) return asCall([format, name, input]);
+    if (key === undefined) return asCall([format, name, input], user);
     checkIdempotencyKey(key);
     // A retry is recognized by what the caller gave, because a schema can add a random default, or change in a deploy.
     const hash = hashData([name, isData ? asData(original, 'input') : input]);
-    return asCall([format, name, input, copyData(key, 'idempotencyKey'), hash, plan.idempotencyMs]);
+    return asCall([format, name, input, copyData(key, 'idempotencyKey'), hash, plan.idempotencyMs], user);
   };
   const finish = (result: Validation | null): DefinedCall => {
     const output = result && outputOf(result);
@@ -157,6 +169,15 @@ function copyOrRefusal(given: unknown, copy: typeof copyData): unknown {
   }
 }
 
-function asCall(envelope: Envelope): DefinedCall {
-  return envelope as unknown as DefinedCall;
+function asCall(envelope: Envelope, user: string | undefined): DefinedCall {
+  return (user === undefined ? envelope : withOrigin(envelope, { user })) as unknown as DefinedCall;
+}
+
+/** A call from `bind` that is malformed in both formats has an origin, which the cluster does not take yet. */
+export function withUpgradeAdvice(refusal: CommandRefused): CommandRefused {
+  if (refusal.message !== MALFORMED) return refusal;
+  const message =
+    'the cluster does not take this call with a caller or a user yet. Finish the upgrade of every member to Kontiki 0.13.0. ' +
+    "A command also needs `replicate: 'writes'`, which `kontiki upgrade` activates";
+  return Object.assign(new CommandRefused(message, refusal.details), { cause: refusal });
 }

@@ -5,8 +5,10 @@ import { type GiveUp, giveUpProposal, type RequestOptions, refusalOf } from '../
 import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { isInstance } from '../platform/thrown-value.ts';
-import { type Call, CallSender } from './call-sender.ts';
-import { type DefinedCall, type Outcome, settle } from './envelope.ts';
+import { formatValue } from '../raft/option-validation.ts';
+import { type Call, CallSender, withUpgradeAdvice } from './call-sender.ts';
+import type { DefinedCall, Outcome } from './envelope.ts';
+import { isUserName, USER_LENGTH_MAX } from './origin.ts';
 import type { Plan } from './plan.ts';
 import { inactiveCommand, invalidValue, unknownCommand, withDateAdvice } from './refusals.ts';
 import { QueryWatch, type WatchedCall, type WatchOptions } from './watches/watch.ts';
@@ -25,6 +27,26 @@ export interface IdempotencyOptions {
    * characters, and is remembered for `idempotencyMs`.
    */
   readonly idempotencyKey?: string | undefined;
+}
+
+export interface BindOptions {
+  /**
+   * The user for whom this process calls, which handlers get as `meta.user`. It has 1 to 255 characters. A process with a
+   * credential needs the grant `user:*`.
+   */
+  readonly user?: string;
+}
+
+/** A `user` that is undefined usually comes from a missing login, and its calls would pass as the application's own. */
+function userIn(options: BindOptions | undefined): string | undefined {
+  if (options === undefined) return undefined;
+  if (typeof options !== 'object' || options === null || Object.keys(options).some((name) => name !== 'user'))
+    throw new TypeError('bind: expected { user } as the second argument');
+  if (!('user' in options) || isUserName(options.user)) return options.user;
+  const found = typeof options.user === 'string' ? 'another string' : formatValue(options.user);
+  throw new TypeError(
+    `bind: expected a user of 1 to ${USER_LENGTH_MAX} characters, found ${found}. To call without a user, leave it out`,
+  );
 }
 
 /** Waits for an asynchronous schema. The target has not seen the call yet, so it cannot watch the signal. */
@@ -72,16 +94,16 @@ function withAdvice(plan: Plan, name: string, refusal: CommandRefused): CommandR
   const since = plan.commands.get(name)?.since ?? 0;
   const active = Number(/^version (\d+)/.exec(refusal.message)?.[1]);
   if (!(active < since) || refusal.message !== unknownCommand(name, active).message)
-    return withDateAdvice(refusal);
+    return withUpgradeAdvice(withDateAdvice(refusal));
   const message = `${inactiveCommand(name, active, since)}. A refusal uses up its idempotency key`;
   return Object.assign(new CommandRefused(message, refusal.details), { cause: refusal });
 }
 
 /** Returns an object with a property for each command, query and stream. */
-export function bind(plan: Plan, target: CallTarget): object {
+export function bind(plan: Plan, target: CallTarget, options?: BindOptions): object {
   if (typeof target?.propose !== 'function' || typeof target.read !== 'function')
     throw new TypeError('bind: expected a node, a client, or the machine() of a service');
-  const sender = new CallSender(plan, target);
+  const sender = new CallSender(plan, target, userIn(options));
   // This function is not `async`, which would allocate two more promises for each command.
   const proposer = (name: string) => (input: unknown, options?: RequestOptions & IdempotencyOptions) => {
     const propose = (call: Call): Promise<unknown> => {
@@ -111,7 +133,9 @@ export function bind(plan: Plan, target: CallTarget): object {
       envelope instanceof Promise ? await unlessAborted(envelope, options ?? {}, giveUpRead) : envelope;
     const outcome = (await target.read(valid, options)) as Outcome;
     const again = outcome[0] === 1 ? null : sender.after(call, { message: outcome[1], details: outcome[2] });
-    return again === null ? settle(outcome) : read(again, options);
+    if (again !== null) return read(again, options);
+    if (outcome[0] === 1) return outcome[1];
+    throw withUpgradeAdvice(new CommandRefused(outcome[1], outcome[2]));
   };
   const reader = (name: string) => (input: unknown, options?: RequestOptions) => {
     try {

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { CommandFailed, CommandRefused } from '../common/errors.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { copyData } from './data.ts';
-import { type Envelope, ORIGINAL_FORMAT } from './envelope.ts';
+import { type Envelope, formatOf, ORIGINAL_FORMAT } from './envelope.ts';
 import type { Plan } from './plan.ts';
 import { outputOf, type Validation } from './standard-schema.ts';
 import type { Waits } from './tables/trial-loops.ts';
@@ -32,9 +32,10 @@ export class InputChecks {
   }
 
   /** Runs the call's schema. It neither throws nor rejects, and returns a promise only if the schema does. */
-  check([format, name, input]: Envelope): CheckedInput | Promise<CheckedInput> {
+  check(call: Envelope): CheckedInput | Promise<CheckedInput> {
+    const [, name, input] = call;
     const schema = this.#schemas.get(name);
-    const isOriginal = format === ORIGINAL_FORMAT;
+    const isOriginal = formatOf(call) === ORIGINAL_FORMAT;
     if (schema === undefined || (!isOriginal && this.trustsOutputs())) return () => input;
     // The copy of the output keeps a handler from changing the schema's defaults.
     const checked = (result: Validation): CheckedInput =>

@@ -41,6 +41,8 @@ export interface DefinedHooks {
   readonly slips: Slips;
   /** Estimates the memory of the rows and the idempotency records. */
   memoryBytes(): number;
+  /** Whether the log holds calls, or will once this code has activated its first version. */
+  replaysCommands(): boolean;
   readonly evaluation: EvaluationHooks | undefined;
   /**
    * Calls `query`, which must be synchronous, and records what it reads. `onStale` is called once, during the first write that

@@ -68,7 +68,8 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
     this.#database = database;
     this.#writes = writes;
     this.#manifest = database.add('#manifest', CELL);
-    handlers.inputs.trustsOutputs = () => writes === null || this.#replayed !== null;
+    const replaysCommands = (): boolean => writes === null || this.#replayed !== null;
+    handlers.inputs.trustsOutputs = replaysCommands;
     this[hooks] = {
       versions: plan.versions,
       startsAtHighestVersion: true,
@@ -92,6 +93,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
         warnings: () => [...this.#stateWarnings(), ...handlers.slips],
         stateWarnings: () => this.#stateWarnings(),
         slips: handlers.slips,
+        replaysCommands,
         evaluation: writes === null ? undefined : this.#evaluationHooks(writes),
         track: (query, onStale) => database.track(query, onStale),
         attach(waits) {

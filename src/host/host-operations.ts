@@ -22,6 +22,7 @@ export function hostOperations(
   return {
     'hosts.list': {
       isAudited: false,
+      isMonitoring: true,
       parameters: [],
       run: async (call) => {
         const { copies, ...report } = await placed.list();

@@ -164,7 +164,7 @@ export const metricCatalogue = {
     kind: 'counter',
     unit: 'count',
     labels: ['reason'],
-    help: 'Proposals that failed; reason is the error code, which for an overload includes the limit that was reached.',
+    help: 'Proposals that failed; reason is the error code, which for an overload includes the limit that was reached, or not-allowed if a grant was missing.',
   },
   raft_reads_total: {
     kind: 'counter',
@@ -177,7 +177,7 @@ export const metricCatalogue = {
     kind: 'counter',
     unit: 'count',
     labels: ['reason'],
-    help: 'Reads that failed; reason is the error code, which for an overload includes the limit that was reached.',
+    help: 'Reads that failed; reason is the error code, which for an overload includes the limit that was reached, or not-allowed if a grant was missing.',
   },
   raft_requests_pending: {
     kind: 'gauge',
@@ -568,7 +568,7 @@ export const metricCatalogue = {
   transport_plain_accepted: {
     kind: 'gauge',
     unit: 'count',
-    help: '1 while a member with credentials also accepts connections without them, because of KONTIKI_PLAIN or the option plain.',
+    help: 'It is 1 while a member with a secret or certificates also accepts connections without them, because of KONTIKI_PLAIN or the option plain.',
   },
   transport_certificate_expiry_timestamp_seconds: {
     kind: 'gauge',

@@ -3,6 +3,8 @@
 /** Each pattern takes linear time. A word inside a path stays, because Docker names its volumes in hexadecimal. */
 const CREDENTIALS = [
   /(?<=_(?:SECRET|KEY|TOKEN|PASSWORD) ?= ?)\S+/gi,
+  // A credential, after the caller's name.
+  /(?<=kontiki-caller\.[\w-]{1,64}\.)[\w.-]+/g,
   // The output of `kontiki secret`, or its beginning at the end of a shortened value.
   /(?<![\w/\\])(?:[\da-f]{32,}|[\da-f]{8,}(?=\.\.\."))/gi,
   // 32 bytes in base64.

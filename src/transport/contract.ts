@@ -228,8 +228,11 @@ export type TransportEvent =
       readonly message: string;
     };
 
-/** `untrusted` means that a member with the same `tls` options would refuse this endpoint's certificate. */
-export type CertificateProblem = 'expiring' | 'expired' | 'not-yet-valid' | 'untrusted';
+/**
+ * `untrusted` means that a member with the same `tls` options would refuse this endpoint's certificate, and `revoked-list` that
+ * the list of revoked callers cannot be read.
+ */
+export type CertificateProblem = 'expiring' | 'expired' | 'not-yet-valid' | 'untrusted' | 'revoked-list';
 
 /** A TLS certificate that an endpoint uses for new connections. */
 export interface CertificateStatus {
@@ -256,6 +259,16 @@ export type HandshakeRefusal =
   | 'not-served';
 
 /** The message and connection statistics of a transport endpoint, counted since it was opened. */
+/** What one member knows of the holders of credentials. */
+export interface CallerStatus {
+  /** The names of the callers that are connected to it, sorted. */
+  readonly connected: readonly string[];
+  /** The entries of `revoked` that are in effect, sorted. */
+  readonly revoked: readonly string[];
+  /** Why the latest list of revoked callers is not in effect, or null. */
+  readonly revokedProblem: string | null;
+}
+
 export interface TransportStats {
   /**
    * Messages accepted into a send queue. Queued messages that are lost when a connection breaks are not
@@ -284,6 +297,8 @@ export interface TransportStats {
   readonly certificates?: readonly CertificateStatus[];
   /** Present while a transport with TLS still accepts unencrypted connections. */
   readonly plain?: 'accepted' | 'dialled';
+  /** Present if the transport has a secret, and so accepts credentials. */
+  readonly callers?: CallerStatus;
   /** Bytes waiting in the send queues of all peers. */
   readonly queuedBytes: number;
 }

@@ -7,7 +7,7 @@ import type { HandshakeRefusal, TransportStats } from './contract.ts';
 export type Counters = {
   -readonly [K in Exclude<
     keyof TransportStats,
-    'queuedBytes' | 'refusals' | 'clients' | 'clientConnections' | 'certificates' | 'plain'
+    'queuedBytes' | 'refusals' | 'clients' | 'clientConnections' | 'certificates' | 'plain' | 'callers'
   >]: number;
 } & { readonly refusals: Partial<Record<HandshakeRefusal, number>> };
 

@@ -11,6 +11,7 @@ export {
   transportConformance,
 } from './conformance.ts';
 export type {
+  CallerStatus,
   CertificateProblem,
   CertificateStatus,
   FoundBy,

@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { coordination } from '../../src/coordination/index.ts';
-import { type CoordinationCommand, KEY_STREAM, LOCK_STREAM } from '../../src/coordination/protocol.ts';
+import {
+  type CoordinationCommand,
+  KEY_STREAM,
+  LOCK_STREAM,
+  VERSION,
+} from '../../src/coordination/protocol.ts';
 import { hooks, msgpackCodec } from '../../src/index.ts';
 import { goldenFile } from '../golden-file.ts';
 import { SimulatedHosts } from '../support/simulated-hosts.ts';
@@ -67,11 +72,11 @@ describe('version 1 of the commands', () => {
     const world = new SimulatedHosts();
     const bootstrap = { members: [{ id: 'a', address: 'a' }] };
     const later = coordination();
-    Object.assign(later.stateMachine[hooks], { versions: { min: 1, max: 3 } });
+    Object.assign(later.stateMachine[hooks], { versions: { min: 1, max: VERSION + 1 } });
     const host = await world.host('a');
     const first = await world.settle(host.open('group', { ...later, bootstrap }));
     await world.settle(first.ready());
-    await world.settle(first.activateVersion(3));
+    await world.settle(first.activateVersion(VERSION + 1));
     await world.settle(host.close());
 
     const restarted = await world.host('a');
@@ -161,5 +166,44 @@ describe('format 1 of snapshots', () => {
       'has format 2',
     );
     await expect(m.restored(rows)).rejects.toThrow('not written by kontiki/coordination');
+  });
+});
+
+describe('version 3 of the commands', () => {
+  const as = (caller: string, ...command: unknown[]) => ['as', caller, ...command] as never;
+
+  it('gives the results, events, snapshot and digest of the golden files', async () => {
+    const m = new Machine({}, 3);
+    const added = [
+      as('worker', 'grant', 1000),
+      ['grant', 2000] as const,
+      as('worker', 'put', 'a', 'text', 1),
+      as('worker', 'request', 'web-1:7', 1_800_000_000_000, 1, 0, 1, 'election', false, false, 'first'),
+      as('worker', 'proclaim', 'election', 1, 'second'),
+      as('worker', 'renew', [1, 9]),
+    ];
+    const outcomes = run(m, added).map(hexOf).join('\n');
+    expect(outcomes).toBe(String(await goldenFile('coordination/commands-3.hex', () => outcomes)));
+    const golden = await goldenFile('coordination/snapshot-1-version-3', () => bytesOf(m));
+    const digest = String(await goldenFile('coordination/digest-3.txt', () => String(m.digest)));
+    const restored = await m.restored([golden]);
+    expect([bytesOf(m), m.digest, bytesOf(restored), restored.digest]).toEqual([
+      golden,
+      digest,
+      golden,
+      digest,
+    ]);
+    const foreign = [as('other', 'revoke', [1]), as('worker', 'revoke', [2])];
+    expect(foreign.map((command) => restored.refusal(() => run(restored, [command])))).toEqual([
+      'not-allowed',
+      'not-allowed',
+    ]);
+  });
+
+  it('leaves a named command refused in version 2, as release 0.12.0 does', () => {
+    const m = new Machine({}, 2);
+    expect(() => run(m, [as('worker', 'grant', 1000)])).toThrow(
+      'version 2 of kontiki/coordination has no such command',
+    );
   });
 });

@@ -160,7 +160,11 @@ const notes = defineStateMachine({
   queries: {
     latest,
     version: (_db, _input: undefined, meta) =>
-      expectTypeOf(meta).toEqualTypeOf<{ readonly version: number }>(),
+      expectTypeOf(meta).toEqualTypeOf<{
+        readonly version: number;
+        readonly caller: string | null;
+        readonly user: string | null;
+      }>(),
     // @ts-expect-error A query cannot write.
     write: (db) => db.count.set(0),
   },

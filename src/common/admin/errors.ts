@@ -6,6 +6,8 @@ import { ErrorWithReason } from '../errors.ts';
 export type AdminRefusal =
   /** The caller's certificate is valid for a client, but lacks the admin right. */
   | 'not-admin'
+  /** The caller's credential lacks the grant for this operation. */
+  | 'not-allowed'
   /** The connection has no TLS, and the replica does not set `serveAdmin: { insecure: true }`. */
   | 'not-secure'
   /** The TLS handshake failed, or the caller's certificate is not a client's. */

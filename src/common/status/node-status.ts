@@ -8,7 +8,7 @@ import type { RaftState } from '../../raft/state.ts';
 import type { LogHole, StorageSpace } from '../../storage/contract.ts';
 import type { ActiveVersions, Versions } from '../../storage/library-format.ts';
 import type { QuarantinedCopy } from '../../storage/local-files.ts';
-import type { CertificateStatus } from '../../transport/contract.ts';
+import type { CallerStatus, CertificateStatus } from '../../transport/contract.ts';
 import type { LeaderAddress } from '../errors.ts';
 import type { BootstrapWaiting } from './bootstrap.ts';
 import type { ConsistencyStatus } from './consistency.ts';
@@ -100,6 +100,8 @@ export interface NodeStatus {
   readonly certificates?: readonly CertificateStatus[];
   /** Present while the member adopts TLS, and still accepts unencrypted connections. */
   readonly plain?: 'accepted' | 'dialled';
+  /** The holders of credentials that are connected to this member, and those that it refuses. Absent without a secret. */
+  readonly callers?: CallerStatus;
   /** Present if the transport listens on all interfaces, and advertises no other address. */
   readonly listensEverywhere?: true;
   /** The replica's `raft` options of these names. */

@@ -2,9 +2,9 @@
 //
 //     [2, name of the handler, hash of the call or 0, outcome, row writes (row-writes.ts), changes]
 //
-// The name is for people who read the log. Only an entry in a session has the hash, which tells a retry from another call.
+// The name is for people who read the log, and ends with ` by CALLER` for the call of a named caller. Only an entry in a session has the hash, which tells a retry from another call.
 import { CommandFailed, type CommandRefused } from '../../common/errors.ts';
-import { isEnvelope, ORIGINAL_FORMAT, type Outcome } from '../envelope.ts';
+import { FORMAT, isEnvelope, type Outcome } from '../envelope.ts';
 import { hashData } from '../tables/row-writer.ts';
 
 export const ENTRY_FORMAT = 2;
@@ -46,7 +46,7 @@ export function isWritesEntry(command: unknown): command is WritesEntry {
 export function isEntryOf(entry: unknown, call: unknown): boolean {
   if (isWritesEntry(entry)) return entry[2] === hashData(call);
   // Before a changeover, `loggedCall` has replaced the call.
-  return [entry, call].every((one) => isEnvelope(one) && one[0] === ORIGINAL_FORMAT);
+  return [entry, call].every((one) => isEnvelope(one) && one[0] !== FORMAT);
 }
 
 /** A failure travels as a refusal, which sessions and clients can carry. */

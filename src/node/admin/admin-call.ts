@@ -11,6 +11,8 @@ import type { ClientChannel } from '../../transport/client-channel.ts';
 export interface AdminOperation {
   /** Whether calls raise `admin-call` events. Set it if the operation changes anything or reveals data. */
   readonly isAudited: boolean;
+  /** Whether the grant `admin:status` is enough for it. Set it only if the operation changes nothing, and reveals no data. */
+  readonly isMonitoring?: boolean;
   /** Whether a call pins a snapshot. Few such calls may run at the same time. */
   readonly pinsSnapshot?: boolean;
   /** The names of the arguments. A call with any other argument is refused. `run` validates the values. */

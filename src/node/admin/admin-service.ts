@@ -1,4 +1,4 @@
-import { AdminFailed, AdminRefused } from '../../common/admin/errors.ts';
+import { AdminFailed, type AdminRefusal, AdminRefused } from '../../common/admin/errors.ts';
 import {
   ADMIN_CHANNEL,
   ARGUMENT_BYTES_MAX,
@@ -12,6 +12,7 @@ import { stillStarting } from '../../common/admin/starting.ts';
 import { Closed, InvalidOptions, Overloaded } from '../../common/errors.ts';
 import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { lacksGrant, type NamedCaller, patternsOf } from '../../platform/grants.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
@@ -148,8 +149,13 @@ export class AdminService {
     if (calls.has(request.id)) throw new MalformedFrame(`admin call ${request.id} is already running`);
     const identity = client.identify(request);
     if (identity === null) return;
-    const caller = { address: identity.address, subject: identity.certificate?.subject ?? null };
-    const refusal = this.#refusalOf(identity);
+    const named = channel.caller;
+    const caller = {
+      address: identity.address,
+      subject: named?.name ?? identity.certificate?.subject ?? null,
+    };
+    // Only its grants decide for a named caller. A service lets other clients take backups, because they can read all data anyway.
+    const refusal = named === undefined ? this.#refusalOf(identity) : this.#refusalOfNamed(named, request);
     if (refusal !== null) this.#countRefusal(request, caller, refusal);
     if (channel.queuedBytes > (refusal === null ? UNREAD_BYTES_MAX : UNREAD_REFUSAL_BYTES_MAX)) {
       channel.close('the client is not reading its answers');
@@ -178,14 +184,22 @@ export class AdminService {
     );
   }
 
+  #refusalOfNamed(caller: NamedCaller, { operation }: CallRequest): AdminRefused | null {
+    const needed = this.operations.get(operation)?.isMonitoring === true ? 'status' : '*';
+    if (patternsOf(caller, 'admin').some((granted) => granted === '*' || granted === needed)) return null;
+    return new AdminRefused(`the caller ${caller.name} ${lacksGrant('admin', needed)}`, {
+      reason: 'not-allowed',
+    });
+  }
+
   #countRefusal({ operation, group }: CallRequest, caller: AdminCaller, refusal: AdminRefused): void {
     this.counts.refused += 1;
     const second = Math.floor(this.#clock.now() / 1000);
     if (this.#refusalEvents.second !== second) this.#refusalEvents = { second, count: 0 };
     this.#refusalEvents.count += 1;
     if (this.#refusalEvents.count > REFUSAL_EVENTS_PER_SECOND) return;
-    const reason = refusal.reason === 'not-secure' ? 'not-secure' : 'not-admin';
-    this.#emit('admin-refused', { operation, group, caller, reason, message: refusal.message });
+    const { reason, message } = refusal as AdminRefused & { readonly reason: AdminRefusal };
+    this.#emit('admin-refused', { operation, group, caller, reason, message });
   }
 
   async #run({ channel, calls }: AdminClient, request: CallRequest, caller: AdminCaller): Promise<unknown> {

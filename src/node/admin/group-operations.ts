@@ -17,7 +17,12 @@ import { correctState, readState } from './state-operations.ts';
  */
 export function groupOperations(targetOf: (call: AdminCall) => AdminTarget): AdminOperations {
   return {
-    status: { isAudited: false, parameters: [], run: (call) => targetOf(call).node.status() },
+    status: {
+      isAudited: false,
+      isMonitoring: true,
+      parameters: [],
+      run: (call) => targetOf(call).node.status(),
+    },
     changeMembership: {
       isAudited: true,
       parameters: ['change', 'expected', 'force', 'retryOf'],

@@ -5,7 +5,7 @@ import type { GroupId } from '../../raft/identity.ts';
 export interface AdminCaller {
   /** The remote address of the connection, or `unknown` if the transport does not report it. */
   readonly address: string;
-  /** The subject of the caller's certificate, such as `OU=kontiki-admin, CN=alice`. Null without TLS. */
+  /** The name in the caller's credential, or the subject of its certificate, such as `OU=kontiki-admin, CN=alice`. Null without TLS. */
   readonly subject: string | null;
 }
 

@@ -220,6 +220,7 @@ function addDrops(to: Drops, more: Readonly<Drops>): void {
 function failureReason(error: unknown): string {
   if (isInstance(error, Overloaded)) return `overloaded-${error.reason}`;
   if (!isInstance(error, KontikiError)) return 'other';
+  if ('reason' in error && error.reason === 'not-allowed') return error.reason;
   return error.code
     .replace(/^KONTIKI_/, '')
     .toLowerCase()

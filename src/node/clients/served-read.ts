@@ -6,6 +6,7 @@ import type { SignalWatcher } from '../../common/requests/abort-signal.ts';
 import { ownCopy } from '../../platform/bytes/own-copy.ts';
 import { queryFailure } from '../reads/query-failure.ts';
 import { EncodedQuery, type ReadRecipient } from '../reads/queued-read.ts';
+import type { CallerGate } from './caller-gate.ts';
 import type { QueryPacer } from './query-pacer.ts';
 import type { AcceptedRequest } from './served-command.ts';
 import type { ServingNode } from './serving-node.ts';
@@ -13,6 +14,7 @@ import type { ServingNode } from './serving-node.ts';
 /** The parts of a `ServedClient` that its reads use. */
 interface ReadingClient {
   readonly pacer: QueryPacer;
+  readonly gate: CallerGate | null;
   readonly abortableReads: { set(id: number, read: ServedRead): unknown };
   readonly postponesQueries: boolean;
   answered(answer: unknown): RequestOutcome;
@@ -48,11 +50,11 @@ export class ServedRead implements ReadRecipient {
    * Returns the query to pass to the node. It waits in its encoded form, because the entries that are applied meanwhile may need the
    * same room in the heap, and cannot be refused.
    *
-   * @throws if the query is malformed, or exceeds the weight limit.
+   * @throws if the query is malformed, is not allowed, or exceeds the weight limit.
    */
   open(query: Uint8Array): unknown {
     const limit = this.#node.queryWeights;
-    if (limit === null) return this.#node.queries.decode(query);
+    if (limit === null) return this.#allowed(query);
     const weight = weightOfEncoded(query);
     if (limit.reservedWeight + weight <= EARLY_SHARE * limit.maxOf('query'))
       return this.#decode(query, weight);
@@ -115,7 +117,12 @@ export class ServedRead implements ReadRecipient {
   #decode(query: Uint8Array, weight: number): unknown {
     this.#node.queryWeights?.reserve(weight);
     this.#reservedWeight = weight;
-    return this.#node.queries.decode(query);
+    return this.#allowed(query);
+  }
+
+  #allowed(encoded: Uint8Array): unknown {
+    const [query, { gate }] = [this.#node.queries.decode(encoded), this.#client];
+    return gate === null ? query : gate.query(query);
   }
 
   release(): void {

@@ -3,6 +3,13 @@ import { InvalidOptions, Overloaded, ReadFailed, TooStale } from '../../common/e
 import { isRefusalOfWeight } from '../../common/requests/weight-limit.ts';
 import { isInstance, messageOf } from '../../platform/thrown-value.ts';
 
+const refusalsOfGates = new WeakSet<object>();
+
+/** A caller's gate can refuse a query as it is decoded, just before it runs. Such a refusal reaches the client unchanged. */
+export function markRefusalOfGate(refusal: Error): void {
+  refusalsOfGates.add(refusal);
+}
+
 /**
  * Converts what `query` or a codec threw. That can be the error of another node or client, which the client
  * must not take for this replica's: it would retry after `Closed`, or report `cluster-changed`.
@@ -12,7 +19,8 @@ export const queryFailure = (error: unknown): RequestOutcome =>
     isInstance(error, Overloaded) ||
       isInstance(error, TooStale) ||
       isInstance(error, InvalidOptions) ||
-      isRefusalOfWeight(error)
+      isRefusalOfWeight(error) ||
+      refusalsOfGates.has(error as object)
       ? error
       : new ReadFailed(`the query failed: ${messageOf(error)}`, { reason: 'query-failed' }),
   );

@@ -37,7 +37,7 @@ export function statusOf({
   const rolledBack = running?.boots.rollbacks.members ?? [];
   const memory = running?.memory?.status();
   const requestWeightMax = weights.maxOf('command');
-  const { certificates, plain } = settings.transport.stats();
+  const { certificates, plain, callers } = settings.transport.stats();
   const { heartbeatIntervalMs, electionTimeoutMinMs } = settings.raft;
   const notReady = whyNotReady(
     replica,
@@ -89,6 +89,7 @@ export function statusOf({
     ...(bootstrap === null ? {} : { bootstrap }),
     ...(certificates === undefined ? {} : { certificates }),
     ...(plain && { plain }),
+    ...(callers && { callers }),
     ...(settings.transport.listensEverywhere === true && { listensEverywhere: true }),
     timing: { heartbeatIntervalMs, electionTimeoutMinMs },
   };

@@ -133,7 +133,7 @@ export class RemoteMembers implements Role {
 function adviceFor(error: unknown): string {
   switch (Object(error).reason) {
     case 'not-trusted':
-      return 'Give the members and this instance the same KONTIKI_SECRET, or KONTIKI_CERTS of the same authority';
+      return 'Give the members and this instance the same KONTIKI_SECRET, or KONTIKI_CERTS of the same authority. A credential must be made from that secret, and be neither expired nor revoked';
     case 'not-served':
       return 'The members need the same `sql` and `module` as this instance';
     default:

@@ -1,5 +1,6 @@
 import type { GroupId, NodeId } from '../../raft/identity.ts';
 import type { Envelope } from '../../raft/message.ts';
+import { formatAddress } from '../address.ts';
 import type { AcceptClient } from '../client-channel.ts';
 import type { LocalEndpoint, TransportEvent, TransportIdentity } from '../contract.ts';
 import { type Counters, countRefusal } from '../counters.ts';
@@ -7,6 +8,7 @@ import { encodeFrame } from '../frame.ts';
 import type { Refusal } from '../handshake.ts';
 import type { ElectionTimeouts } from '../node-hooks.ts';
 import type { TcpSettings } from '../tcp-settings.ts';
+import { ConnectedCallers } from './connected-callers.ts';
 import { EventThrottle } from './event-throttle.ts';
 import { TemporaryRefusals } from './temporary-refusals.ts';
 
@@ -16,6 +18,7 @@ export class TcpContext {
   readonly counters: Counters;
   /** For each Raft group that serves clients, the callback that takes over a new client connection. */
   readonly servedGroups: ReadonlyMap<GroupId, AcceptClient>;
+  readonly callers: ConnectedCallers;
   /** The current local identity, which is sent in handshakes. */
   identity: TransportIdentity;
   readonly #local: LocalEndpoint & ElectionTimeouts;
@@ -35,6 +38,15 @@ export class TcpContext {
     this.#local = local;
     this.#throttle = new EventThrottle(settings.clock);
     this.#temporary = new TemporaryRefusals(settings.clock);
+    this.callers = new ConnectedCallers(settings.revocations, settings.clock, (message) =>
+      this.emit({
+        kind: 'certificate',
+        peer: null,
+        address: formatAddress(settings.listen),
+        reason: 'revoked-list',
+        message,
+      }),
+    );
   }
 
   receive(envelope: Envelope): void {

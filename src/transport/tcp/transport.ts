@@ -214,6 +214,7 @@ export class TcpEndpoint implements TcpTransport, NewCallers {
       clientConnections: this.#clients.size,
       queuedBytes: this.#links?.queuedBytes ?? 0,
       ...(this.#settings.tls && tlsStatsOf(this.#settings.tls.certificates)),
+      ...(this.#settings.derive && this.#context && { callers: this.#context.callers.status() }),
     };
   }
 

@@ -9,6 +9,9 @@ const NO_THRESHOLD =
 
 /** The numbers that the fuzzer does not draw, as `file:name`, by reason. */
 const FIXED: Readonly<Record<string, readonly string[]>> = {
+  'divides the reserve, which already follows the size of each simulated disk': [
+    'snapshot-room:MEASUREMENTS_PER_RESERVE',
+  ],
   'is part of a stored format or a protocol': [
     'backup-format:BACKUP_TRAILER_BYTES',
     'block-header:RUN_BYTES',

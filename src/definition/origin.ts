@@ -1,0 +1,32 @@
+// Who has made a call. A call with an origin has `{ format, caller, user }` in the place of its format (envelope.ts), so that its
+// other fields keep their positions. Replicas that replay commands refuse such a command, and those of 0.12.0 any such call.
+import { sha256Of } from '../platform/bytes/digest.ts';
+
+export interface Origin {
+  /** The name in a credential. Only the member that has the connection adds it. */
+  readonly caller?: string;
+  /** The user whom the calling process has named. */
+  readonly user?: string;
+}
+
+export const NO_ORIGIN: Origin = {};
+export const USER_LENGTH_MAX = 255;
+
+export function isUserName(user: unknown): user is string {
+  return typeof user === 'string' && user !== '' && user.length <= USER_LENGTH_MAX && user.isWellFormed();
+}
+
+/** A field that only a later release knows may be a restriction, so it makes the call malformed. */
+export function isOrigin({ format: _, ...fields }: Origin & { readonly format?: unknown }): boolean {
+  const entries = Object.entries(fields);
+  return (
+    entries.length > 0 &&
+    entries.every(([tag, name]) => (tag === 'caller' || tag === 'user') && isUserName(name))
+  );
+}
+
+/** Returns a short name of an origin, or null for a call without one. It is a part of stored keys, so it must never change. */
+export function scopeOf({ caller, user }: Origin): string | null {
+  if (caller === undefined && user === undefined) return null;
+  return sha256Of(JSON.stringify({ caller, user })).slice(0, 32);
+}
