@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import type { ConnectOptions, TlsOptions } from '../../../src/client/index.ts';
 import { hideCredentials, isSecretVariable } from '../../../src/platform/hidden-credentials.ts';
 import { printable } from '../../../src/platform/printable.ts';
@@ -49,11 +49,12 @@ export const connectionHelp = `
 Each connection setting comes from its flag, or else from its environment
 variable (KONTIKI_ENDPOINTS, KONTIKI_GROUP, KONTIKI_CA, KONTIKI_CERT,
 KONTIKI_KEY, KONTIKI_CONFIG, KONTIKI_TIMEOUT), or else from the config file.
-The cluster's secret has no flag. It comes from KONTIKI_SECRET, or from the file
-that KONTIKI_SECRET_FILE or the config file's secretFile names.
+The cluster's secret, or a credential, has no flag. It comes from KONTIKI_SECRET,
+or from the file that KONTIKI_SECRET_FILE or the config file's secretFile names.
 KONTIKI_CERTS names a directory of \`kontiki certs\`, whose ca.pem, admin.pem and
-admin.key are used if nothing else names these files. The names of a Kubernetes
-secret work too: ca.crt, tls.crt and tls.key.
+admin.key are used if nothing else names these files. Without admin.key, it uses
+client.pem and client.key. The names of a Kubernetes secret work too: ca.crt,
+tls.crt and tls.key.
 Paths in the config file are relative to that file. A command that changes
 something is refused if the settings lead to more than one cluster.`;
 
@@ -358,7 +359,7 @@ function readTls(
   }
   const find = (name: CertificateFile): Found | undefined => {
     if (files[name] !== undefined || directory === undefined) return files[name];
-    const path = findCertificateFile(directory, name, 'admin', problems);
+    const path = findCertificateFile(directory, name, holderOf(directory), problems);
     return path === null ? undefined : { ...directory, value: path };
   };
   const read = (file: Found | undefined): string => (file && readFile(file, env, problems)) ?? '';
@@ -367,6 +368,12 @@ function readTls(
   const problem = key && encryptedKeyProblem(key.value, tls.key);
   if (problem) problems.push(`${key.source}: ${problem}`);
   return tls;
+}
+
+/** The machine of a client instance has only the client's key, which is enough for keys, locks, jobs and SQL. */
+function holderOf({ value }: Found): 'admin' | 'client' {
+  const has = (name: string): boolean => existsSync(join(value, name));
+  return has('client.key') && !has('admin.key') && !has('tls.key') ? 'client' : 'admin';
 }
 
 function readFile(

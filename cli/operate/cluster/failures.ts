@@ -63,6 +63,7 @@ const UNAVAILABLE: ReadonlyMap<string | null, string> = new Map([
 
 /** The advice for refusals whose message does not name the command or option that helps. */
 const REFUSED: ReadonlyMap<string | null, string> = new Map([
+  ['not-allowed', 'Use a credential with that grant, from `kontiki credential`.'],
   ['newcomer-not-heard', 'Start the new server first. `kontiki status` lists the servers that ask to join.'],
   ['change-in-progress', 'Wait for that change, or stop it with `kontiki member abort`.'],
   [

@@ -11,6 +11,7 @@ import { adminCommand } from './admin-command.ts';
 import { type ClusterContext, pause } from './cluster-command.ts';
 import { type ClusterView, clusterViewOf, type GroupView, type MemberView } from './cluster-view.ts';
 import type { status } from './commands.ts';
+import { connectedCallers } from './diagnosis/caller-findings.ts';
 import { type Diagnosis, diagnose, type Finding, finding } from './diagnosis/diagnosis.ts';
 import { diagnoseService, viewService } from './diagnosis/service-diagnosis.ts';
 import { failureOf, InvalidInput } from './failures.ts';
@@ -185,6 +186,7 @@ function formatDiagnosis(
   return [
     '',
     ...(view?.reference ? [`Cluster id: ${view.reference.clusterId}`] : []),
+    ...connectedCallers(view?.members ?? []),
     `The ${subject} is ${health}.`,
     ...list('Problems:', problems),
     ...list('Notes:', notes),

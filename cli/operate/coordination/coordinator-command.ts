@@ -50,6 +50,13 @@ async function requireCoordination(coordinator: Coordinator, signal: AbortSignal
     const status = await coordinator.status({ signal });
     if (typeof status?.settings?.lockRequestsMax === 'number') return;
   } catch (error) {
+    // Only this state machine asks a named caller for that grant, which the command itself may not need.
+    if (
+      error instanceof ReadFailed &&
+      error.reason === 'not-allowed' &&
+      error.message.includes('"admin:status"')
+    )
+      return;
     if (!(error instanceof ReadFailed && error.reason === 'query-failed')) throw error;
     cause = ` (${error.message})`;
   }

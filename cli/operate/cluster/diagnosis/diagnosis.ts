@@ -6,6 +6,7 @@ import { validityProblem } from '../../../../src/transport/tcp/tls/tls-expiry.ts
 import { type ClusterView, type MemberView, startingMembers } from '../cluster-view.ts';
 import { describeProgress, formatBytes } from '../formats.ts';
 import { shellWord } from '../output.ts';
+import { differingLists, unreadLists } from './caller-findings.ts';
 import { describeLostCluster, describeLostDirectories, describeQuarantined } from './copy-findings.ts';
 import { definitionNotesOf } from './definition-findings.ts';
 import { describeLostQuorum, describeRollback } from './lost-quorum.ts';
@@ -54,13 +55,19 @@ export function diagnose(view: ClusterView, nowMs: number, group?: string): Diag
     ...(outage === null ? [] : [outage]),
     ...(consistency === undefined ? [] : [divergenceOf(consistency)]),
     ...members.flatMap((member) => problemsOf(member, view, nowMs)),
+    ...unreadLists(members),
     ...shortagesOf(members).map((shortage) => ({ kind: 'short-of-memory', ...shortage })),
   ];
   const health = outage !== null ? 'unavailable' : problems.length > 0 ? 'degraded' : 'healthy';
   const notes =
     view.reference === null
       ? []
-      : [...notesOf(view, view.reference, members), ...tlsNotesOf(members), ...roundNotesOf(members)];
+      : [
+          ...notesOf(view, view.reference, members),
+          ...tlsNotesOf(members),
+          ...roundNotesOf(members),
+          ...differingLists(members),
+        ];
   return {
     health,
     problems: problems.map((one) => inGroup(one, group)),
