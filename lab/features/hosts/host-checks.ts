@@ -20,6 +20,9 @@ import { delaysMessagesLong, groupName, messageDelayMaxMs, undisturbedForMs } fr
 import { GroupsIsolated } from './groups-isolated.ts';
 import { Quiescence } from './quiescence.ts';
 
+/** A replica on a quick disk closes, and its host sends the notice, within this time. */
+const NOTICE_MS = 20;
+
 /** Connects the checkers of hosts to a simulated cluster whose processes run several groups. */
 export class HostChecks {
   readonly #run: SimulatedRun;
@@ -100,7 +103,14 @@ export class HostChecks {
       (machine) => machine.appliesAtFullSpeed && machine.nodeOf(group)?.status().role === 'follower',
     );
     if (follower === undefined || this.#awakeIn(group) !== undefined) return false;
+    // The notice of the close is lost, because it would wake the leader before the host's heartbeats have to.
+    const restoreLinks = cluster.network.override(
+      cluster.machineIds.map((to) => ({ from: follower.id, to })),
+      { lossPerMille: 1000 },
+    );
     const reopen = follower.groups.faultsOf(group).keepClosed();
+    await runUntil(cluster.nowMs + NOTICE_MS, () => false);
+    restoreLinks();
     const hasWoken = (id: string): boolean =>
       id !== follower.id && this.#groups.get(group)?.isQuiescent(id) !== true;
     await runUntil(cluster.nowMs + restWithinMs(scenario), () => cluster.machineIds.some(hasWoken));
