@@ -36,6 +36,8 @@ export class LastingFaults {
   readonly #electionTimeoutMs: number;
   /** The positions in `#groups` of those whose preferred leader has failed. */
   readonly #excusedGroups = new Set<number>();
+  /** The positions of those whose preferred leader has returned. */
+  readonly #returnedGroups = new Set<number>();
 
   constructor(run: SimulatedRun, group: CheckedGroup) {
     this.#run = run;
@@ -113,6 +115,7 @@ export class LastingFaults {
     }: { members: readonly NodeId[]; beganAtMs: number; settlesWithinMs: number },
   ): Promise<boolean> {
     const atMs = this.#nowMs;
+    if (this.#returnsToPreferredLeader(members, beganAtMs)) return false;
     if (await this.#replacesPreferredLeader(members, beganAtMs)) return false;
     const message = `while the other faults stayed, the healthy majority ${members.join(', ')} ${why}`;
     this.#group.found({ checker: serviceChecker, message, atMs, withinMs: settlesWithinMs });
@@ -125,14 +128,11 @@ export class LastingFaults {
    * check lasts, so each group has that excuse only once.
    */
   async #replacesPreferredLeader(members: readonly NodeId[], sinceMs: number): Promise<boolean> {
-    const { cluster } = this.#run;
-    const isSlowFrom = (one: NodeId, id: NodeId): boolean =>
-      cluster.reaches(one, id) && !cluster.areConnected(one, id);
-    const isPreferred = (id: NodeId): boolean =>
-      members.every((one) => this.#priorityOf(id) > this.#priorityOf(one) && isSlowFrom(one, id));
     const led = [...this.#groups.entries()].filter(([at, { leaderships }]) => {
       const latest = leaderships.findLast(({ atMs }) => atMs <= sinceMs);
-      return latest !== undefined && isPreferred(latest.replica) && !this.#excusedGroups.has(at);
+      return (
+        latest !== undefined && this.#isPreferred(latest.replica, members) && !this.#excusedGroups.has(at)
+      );
     });
     if (led.length === 0) return false;
     await this.#sleep(REPLACEMENT_TIMEOUTS * this.#electionTimeoutMs);
@@ -141,6 +141,27 @@ export class LastingFaults {
     );
     for (const [at] of replaced) this.#excusedGroups.add(at);
     return replaced.length > 0;
+  }
+
+  /**
+   * Whether a group has handed its leadership back to such a member since `sinceMs`. If that member has failed only shortly before the
+   * time to settle has ended, it returns just after it. Its next wait is longer, so each group has this excuse only once too.
+   */
+  #returnsToPreferredLeader(members: readonly NodeId[], sinceMs: number): boolean {
+    const returned = this.#groups.findIndex(
+      ({ leaderships }, at) =>
+        !this.#returnedGroups.has(at) &&
+        leaderships.some(({ replica, atMs }) => atMs > sinceMs && this.#isPreferred(replica, members)),
+    );
+    if (returned >= 0) this.#returnedGroups.add(returned);
+    return returned >= 0;
+  }
+
+  /** Whether a member has a higher priority than all of the majority, and slow links to them. */
+  #isPreferred(id: NodeId, members: readonly NodeId[]): boolean {
+    const { cluster } = this.#run;
+    const isSlowFrom = (one: NodeId): boolean => cluster.reaches(one, id) && !cluster.areConnected(one, id);
+    return members.every((one) => this.#priorityOf(id) > this.#priorityOf(one) && isSlowFrom(one));
   }
 
   #callsOn(members: readonly NodeId[]): OwedCall[] {

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # A member with slow links got the leadership for its priority, and lost its quorum 8 s later. The lab took the next election
-# for a majority that does not settle. Seed 2 has that timing.
+# for a majority that does not settle. Seed 5 has that timing.
 name: preferred-leader-fails-late
 cluster:
   failover: {crashes-reported: 0%}
