@@ -108,7 +108,10 @@ it.each(Object.entries(scenarios))('the scenario %s passes without a mutant', as
   expect((await firstViolation(lab, scenario, 1))?.violation).toBeUndefined();
 });
 
-it.each(writesMutants.map(({ name }) => name))('the mutant %s is caught', async (mutant) => {
+/** This mutant needs a generated scenario, which deploys.long.test.ts has. */
+const names = writesMutants.map(({ name }) => name).filter((name) => name !== 'call-waits-for-later-schemas');
+
+it.each(names)('the mutant %s is caught', async (mutant) => {
   const [scenario, message, seeds = SEEDS] = cases[mutant] ?? expect.unreachable();
   const run = await firstViolation(await mutatedBuild(mutant), scenarios[scenario], seeds);
   expect(run?.violation?.message).toMatch(message);
