@@ -3,7 +3,8 @@ import { type DriverConnection, prepare, quoteName } from '../base/driver.ts';
 import { isWord, type ParsedStatement } from './sql-text.ts';
 
 /** The columns whose rows a foreign key deletes or changes when their parent is dropped. It has none while the keys are off. */
-const CHILD_KEYS = `SELECT own.name AS child, key."from" AS name, key."table" AS parent
+const CHILD_KEYS = `SELECT own.name AS child, key."from" AS name, key."table" AS parent,
+    (SELECT dflt_value FROM pragma_table_xinfo(own.name, 'main') AS col WHERE col.name = key."from" AND key.on_delete = 'SET DEFAULT') AS fallback
   FROM main.sqlite_schema AS own, pragma_foreign_key_list(own.name, 'main') AS key, pragma_foreign_keys AS setting
   WHERE setting.foreign_keys AND own.type = 'table' AND key.on_delete NOT IN ('NO ACTION', 'RESTRICT')
     AND lower(own.name) <> lower(parent)`;
@@ -18,6 +19,8 @@ interface Counts {
 interface ChildKey extends Counts {
   readonly table: string;
   column: string;
+  /** The SQL of the value that a row gets when it loses its parent. */
+  readonly fallback: string;
   /** Whether a later statement has named the table. */
   wasUsed: boolean;
 }
@@ -80,11 +83,9 @@ export class CascadingDrops {
     const keys = prepare(this.#connection, CHILD_KEYS).all();
     // A cascade can continue through the children, so every key is counted.
     const counted = keys.some(({ parent }) => looseName(parent) === dropped) ? keys : [];
-    const before = counted.flatMap(({ child, name }) => {
-      const [table, column] = [String(child), String(name)];
-      return looseName(table) === dropped
-        ? []
-        : { table, column, ...this.#count(table, column), wasUsed: false };
+    const before = counted.flatMap(({ child, name, fallback }) => {
+      const key = { table: String(child), column: String(name), fallback: String(fallback ?? 'NULL') };
+      return looseName(key.table) === dropped ? [] : { ...key, ...this.#count(key), wasUsed: false };
     });
     const result = run();
     // A child that was used after its loss may have been copied, as in a rebuild. Any other was meant to go.
@@ -95,16 +96,16 @@ export class CascadingDrops {
 
   /** The values of a dropped column are meant to go, but the rows that a cascade has deleted are not. */
   #hasLostRows(before: ChildKey): boolean {
-    const { rows, children } = this.#count(before.table, before.column);
+    const { rows, children } = this.#count(before);
     return children === null ? rows < before.rows : children < (before.children ?? 0);
   }
 
   /** A table that is gone has no rows. */
-  #count(table: string, column: string): Counts {
+  #count({ table, column, fallback }: Pick<ChildKey, 'table' | 'column' | 'fallback'>): Counts {
     const columns = this.#columnsOf(table);
     if (columns.length === 0) return { rows: 0, children: 0 };
     const name = columns.find((one) => looseName(one) === looseName(column));
-    const children = name === undefined ? 'NULL' : `count(${quoteName(name)})`;
+    const children = name === undefined ? 'NULL' : `count(nullif(${quoteName(name)}, (${fallback}\n)))`;
     const sql = `SELECT count(*) AS total, ${children} AS children FROM main.${quoteName(table)}`;
     const counts = prepare(this.#connection, sql).get();
     return { rows: Number(counts?.total), children: name === undefined ? null : Number(counts?.children) };

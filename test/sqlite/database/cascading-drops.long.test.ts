@@ -91,3 +91,17 @@ it('a later change to the column of the key hides no loss, and neither does a te
   await inTransaction(sql, ['DROP TABLE users', dropKey]);
   expect(await valuesOf(sql, 'SELECT count(*) FROM orders')).toEqual([[2]]);
 });
+
+it('a rebuild may not give the children their default, even if the key is deferred', async () => {
+  const sql = (await sqlCluster()).client();
+  await sql.executeMultiple(`CREATE TABLE users (id INTEGER PRIMARY KEY); INSERT INTO users VALUES (1), (2);
+    CREATE TABLE orders (user DEFAULT 2 REFERENCES users ON DELETE SET DEFAULT DEFERRABLE INITIALLY DEFERRED);
+    INSERT INTO orders VALUES (1)`);
+  const rebuild = [
+    'DROP TABLE users',
+    'CREATE TABLE users (id INTEGER PRIMARY KEY)',
+    'INSERT INTO users VALUES (1), (2)',
+  ];
+  await expect(sql.batch(rebuild)).rejects.toThrow(LOSS);
+  expect(await valuesOf(sql, 'SELECT user FROM orders')).toEqual([[1]]);
+});
