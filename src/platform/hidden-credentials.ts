@@ -7,6 +7,8 @@ const CREDENTIALS = [
   /(?<=kontiki-caller\.[\w-]{1,64}\.)[\w.-]+/g,
   // The output of `kontiki secret`, or its beginning at the end of a shortened value.
   /(?<![\w/\\])(?:[\da-f]{32,}|[\da-f]{8,}(?=\.\.\."))/gi,
+  // A UUID, or its beginning.
+  /(?<![\w/\\-])[\da-f]{8}-[\da-f]{4}-[\da-f-]{6,22}(?![\w/\\])/gi,
   // 32 bytes in base64.
   /(?<![\w+/])[a-z\d+/]{43}=/gi,
   // The password of a URL.

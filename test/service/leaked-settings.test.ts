@@ -72,33 +72,36 @@ describe('two variables on one line of an env file', () => {
   });
 });
 
-describe.each([HEX, BASE64, 'Qx+9'.repeat(16), `_${'Qx-9'.repeat(10)}`])(
-  'the secret %s in the wrong place',
-  (secret) => {
-    const expectHidden = (text: string): void => {
-      expect(text).toContain('[not shown]');
-      expect(text).not.toContain('5ec4e75e');
-      expect(text).not.toMatch(/Qx.9/);
-    };
+describe.each([
+  HEX,
+  BASE64,
+  'Qx+9'.repeat(16),
+  `_${'Qx-9'.repeat(10)}`,
+  '5ec4e7a1-9b2d-4c3e-8f10-a1b2c3d4e5f6',
+])('the secret %s in the wrong place', (secret) => {
+  const expectHidden = (text: string): void => {
+    expect(text).toContain('[not shown]');
+    expect(text).not.toContain('5ec4e75e');
+    expect(text).not.toMatch(/Qx.9/);
+  };
 
-    it.each(['ID', 'ROLE', 'ENDPOINTS', 'CERTS', 'PLAIN', 'LISTEN', 'INSECURE'])(
-      'is not shown by a start, in KONTIKI_%s',
-      (name) => expectHidden(errorOf({ [`KONTIKI_${name}`]: secret })),
-    );
+  it.each(['ID', 'ROLE', 'ENDPOINTS', 'CERTS', 'PLAIN', 'LISTEN', 'INSECURE'])(
+    'is not shown by a start, in KONTIKI_%s',
+    (name) => expectHidden(errorOf({ [`KONTIKI_${name}`]: secret })),
+  );
 
-    it.each(['--endpoints=a=', '--config=', '--key=', '--timeout='])(
-      'is not shown by a command, in %s',
-      async (flag) => expectHidden(await refusalOf({}, flag + secret)),
-    );
+  it.each(['--endpoints=a=', '--config=', '--key=', '--timeout='])(
+    'is not shown by a command, in %s',
+    async (flag) => expectHidden(await refusalOf({}, flag + secret)),
+  );
 
-    it('is not shown by a start, a client or a transport that get a joined value as an option', () => {
-      const joined = `127.0.0.1:1 KONTIKI_SECRET=${secret}`;
-      expectHidden(errorOf({}, { endpoints: `a=${joined}` }));
-      expectHidden(inspect(thrownBy(() => connect({ members: [`a=${joined}`] }))));
-      expectHidden(inspect(thrownBy(() => tcpTransport({ listen: joined }))));
-    });
-  },
-);
+  it('is not shown by a start, a client or a transport that get a joined value as an option', () => {
+    const joined = `127.0.0.1:1 KONTIKI_SECRET=${secret}`;
+    expectHidden(errorOf({}, { endpoints: `a=${joined}` }));
+    expectHidden(inspect(thrownBy(() => connect({ members: [`a=${joined}`] }))));
+    expectHidden(inspect(thrownBy(() => tcpTransport({ listen: joined }))));
+  });
+});
 
 it('an error shows neither the password of a URL nor the beginning of a secret in a shortened value', () => {
   expect(errorOf({ KONTIKI_ENDPOINTS: 'a=https://me:hunter2@one:1' })).toContain('me:[not shown]@one:1');
