@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { weightOfData } from '../common/codec/weight.ts';
-import { CommandRefused, ProposalDropped } from '../common/errors.ts';
+import { CommandRefused, ProposalDropped, ReadFailed } from '../common/errors.ts';
 import { weightLimits } from '../common/requests/weight-limit.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import { isInstance } from '../platform/thrown-value.ts';
@@ -106,13 +106,12 @@ export class CallSender {
   }
 
   /**
-   * Returns the next attempt at a command that has reached no log because of its size.
+   * Returns the next attempt at a call that has not run because of its size.
    *
-   * @throws the error if it has another cause, or if no schema can shorten the command.
+   * @throws the error if it has another cause, or if no schema can shorten the call.
    */
   shortened({ format, name, original, key, attempts }: Call, error: unknown): Call {
-    const isTooLarge = isInstance(error, ProposalDropped) && error.reason === 'too-large';
-    if (!isTooLarge || format === FORMAT || !this.#plan.inputs.has(name)) throw error;
+    if (!isTooLarge(error) || format === FORMAT || !this.#plan.inputs.has(name)) throw error;
     return { ...this.#callOf(name, original, key, FORMAT), obstacle: error, attempts };
   }
 }
@@ -158,6 +157,16 @@ export function callOf(
         return Promise.resolve(schema?.validate(copy(original, 'input')) ?? null).then(finish);
       });
   return { envelope, format, name, original, obstacle, key, attempts: 1 };
+}
+
+/** A query can also fail with that reason for its answer, and must then not run again. */
+function isTooLarge(error: unknown): error is Error {
+  if (isInstance(error, ProposalDropped)) return error.reason === 'too-large';
+  return (
+    isInstance(error, ReadFailed) &&
+    error.reason === 'too-large' &&
+    /^the query (has|weighs) /.test(error.message)
+  );
 }
 
 function copyOrRefusal(given: unknown, copy: typeof copyData): unknown {

@@ -131,7 +131,12 @@ export function bind(plan: Plan, target: CallTarget, options?: BindOptions): obj
     const { envelope } = call;
     const valid =
       envelope instanceof Promise ? await unlessAborted(envelope, options ?? {}, giveUpRead) : envelope;
-    const outcome = (await target.read(valid, options)) as Outcome;
+    let outcome: Outcome;
+    try {
+      outcome = (await target.read(valid, options)) as Outcome;
+    } catch (error) {
+      return read(sender.shortened(call, error), options);
+    }
     const again = outcome[0] === 1 ? null : sender.after(call, { message: outcome[1], details: outcome[2] });
     if (again !== null) return read(again, options);
     if (outcome[0] === 1) return outcome[1];

@@ -188,6 +188,9 @@ describe.each(kinds)('an input that cannot travel, with a schema that is %s', (_
           expect((await watch.next()).value[0]).toEqual({ name: 'Ada' });
         }
         expect(await calls.add(tooLarge())).toEqual({ name: 'Ada' });
+        expect((await calls.echo({ name: 'Ada', photo: new Uint8Array(65 * 2 ** 20) }))[0]).toEqual({
+          name: 'Ada',
+        });
       }
       expect(await definition.bind(client).amounts()).toHaveLength(4);
       await client.close();
