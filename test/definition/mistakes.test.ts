@@ -46,6 +46,16 @@ describe('a range', () => {
         }
     }));
 
+  it('with options after it fails, but a position after it does not', () =>
+    withCluster(define(byId), async (cluster) => {
+      const { command, query } = callsOf(cluster);
+      for (const method of ['list', 'scan', 'count', 'page'])
+        await expect(command((db) => db.items[method]({}, { limit: 1 }))).rejects.toMatchObject(
+          failed('options after a range'),
+        );
+      expect(await query((db) => [{}].map((range, at) => db.items.count(range, at)))).toEqual([0]);
+    }));
+
   it('may have an undefined cursor, limit, index or direction, and a number as its prefix', () =>
     withCluster(define(byId), async (cluster) => {
       const { put, command } = callsOf(cluster);

@@ -3,7 +3,7 @@ import { invalidValue } from '../refusals.ts';
 import { Cursors } from './cursor.ts';
 import type { Cell, CellDeclaration, Table, TableDeclaration } from './declarations.ts';
 import type { Undo } from './indexes.ts';
-import { type AnyRange, count, list, page, scan } from './ranges.ts';
+import { type AnyRange, count, list, page, scan, soleRange } from './ranges.ts';
 import { Readers, ReadLog, ReadSet } from './readers.ts';
 import { asRow } from './row-limits.ts';
 import { decodeRow } from './row-reader.ts';
@@ -281,18 +281,19 @@ export class Database {
         return store.size;
       },
       get: (key: unknown) => store.get(key),
-      list: (range?: AnyRange) => {
-        const rows = list(store, range ?? {});
+      list: (range?: AnyRange, extra?: unknown) => {
+        const rows = list(store, soleRange(store, range, extra));
         this.shared.rowsRead += rows.length;
         return rows;
       },
-      scan: (range?: AnyRange) => this.scans.open(store.name, scan(store, range ?? {})),
-      page: (range?: AnyRange) => {
-        const found = page(store, range ?? {}, this.cursors);
+      scan: (range?: AnyRange, extra?: unknown) =>
+        this.scans.open(store.name, scan(store, soleRange(store, range, extra))),
+      page: (range?: AnyRange, extra?: unknown) => {
+        const found = page(store, soleRange(store, range, extra), this.cursors);
         this.shared.rowsRead += found.rows.length;
         return found;
       },
-      count: (range?: AnyRange) => count(store, range ?? {}),
+      count: (range?: AnyRange, extra?: unknown) => count(store, soleRange(store, range, extra)),
       put: (row: unknown) => {
         const undo = this.#undoFor(store);
         if (typeof row !== 'object' || row === null)

@@ -16,6 +16,12 @@ export function textAsPrefix(table: string): TypeError {
   );
 }
 
+export function optionsAfterRange(table: string): TypeError {
+  return new TypeError(
+    `${table} got options after a range, and would ignore them. Put them into the range, as in { prefix, limit }`,
+  );
+}
+
 export function unreadableIndex(table: string, index: string): string {
   return (
     `the index ${table}.${index} cannot be read, because it throws for a stored row, gives it an invalid key such as a date, ` +

@@ -2,7 +2,7 @@
 import { fieldOf, invalidValue } from '../refusals.ts';
 import type { Cursors } from './cursor.ts';
 import type { TableRange } from './declarations.ts';
-import { textAsPrefix, undefinedBound } from './mistakes.ts';
+import { optionsAfterRange, textAsPrefix, undefinedBound } from './mistakes.ts';
 import type { Encoded } from './row-writer.ts';
 import { PREFIX_END } from './sort-key.ts';
 import type { Store } from './store.ts';
@@ -25,6 +25,12 @@ const FIELDS = {
   count: RANGE_FIELDS,
   page: [...RANGE_FIELDS, 'cursor'],
 };
+
+/** A callback of `map` gets a position as a second argument, so only an object is a mistake. */
+export function soleRange(store: Store, range: AnyRange | undefined, extra: unknown): AnyRange {
+  if (typeof extra === 'object' && extra !== null && store.isStrict) throw optionsAfterRange(store.name);
+  return range ?? {};
+}
 
 export function list(store: Store, range: AnyRange): unknown[] {
   checkFields(store, 'list', range);
