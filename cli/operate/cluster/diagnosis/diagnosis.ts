@@ -354,7 +354,10 @@ function notesOf(view: ClusterView, reference: NodeStatus, members: readonly Mem
     notes.push(finding('migration-failed', trier.id, message, advice));
   } else if (common > versions.active.stateMachine && !isHeldUp) {
     const message = `Every member supports version ${common}, but version ${versions.active.stateMachine} is active.`;
-    notes.push(finding('upgradable', null, message, `To activate it, run \`kontiki upgrade ${common}\`.`));
+    const advice =
+      'An activation cannot be undone, and rules out a return to the code or the release of Kontiki that lacks the version. ' +
+      `Once you need it, run \`kontiki upgrade ${common}\`.`;
+    notes.push(finding('upgradable', null, message, advice));
   }
   if (!versions.active.stamped && members.every(({ status }) => status?.versions.supported.stamps)) {
     const advice = `To activate them, run \`kontiki upgrade ${versions.active.stateMachine} --stamps\`.`;

@@ -221,7 +221,9 @@ describe('the diagnosis', () => {
     const supported = { format: { min: 1, max: 2 }, stateMachine: { min: 1, max: 2 } };
     const versions = { active: { format: 1, stateMachine: 1, index: 0 }, supported };
     expect(diagnoseWith({ versions }, 2).notes).toEqual([]);
-    expect(diagnoseWith({ versions }, 3).notes).toMatchObject([{ kind: 'upgradable' }]);
+    expect(diagnoseWith({ versions }, 3).notes).toMatchObject([
+      { kind: 'upgradable', advice: expect.stringContaining('cannot be undone') },
+    ]);
   });
 
   it.each([
