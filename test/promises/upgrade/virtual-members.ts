@@ -24,7 +24,7 @@ export async function deploy(
   id: string,
   kontiki: Library,
   definition: Definition,
-  options: Pick<Parameters<typeof RaftNode.open>[0], 'serveAdmin'> = {},
+  options: Partial<Pick<Parameters<typeof RaftNode.open>[0], 'serveAdmin' | 'transport'>> = {},
 ) {
   await cluster.stop(id);
   const { clock, random } = cluster.clientPlatform;
