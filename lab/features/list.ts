@@ -1,5 +1,6 @@
 import { withMemoryBounds } from '../generators/generate-limits.ts';
 import { burstsFeature } from './bursts/feature.ts';
+import { callersFeature } from './callers/feature.ts';
 import { adminFeature, callsFeature } from './calls/feature.ts';
 import { catchUpFeature } from './catch-up/feature.ts';
 import type { Feature } from './contract.ts';
@@ -88,4 +89,5 @@ export const features: readonly Feature[] = [
   storageFeature,
   connectionsFeature,
   slowSchemasFeature,
+  callersFeature,
 ];

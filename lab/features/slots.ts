@@ -1,5 +1,6 @@
 /** The features that have runs of their own in each cycle of a general campaign (lab/fuzz/run-schedule.ts). */
 
+import { callersFeature } from './callers/feature.ts';
 import type { Feature } from './contract.ts';
 import { writesFeature } from './definition/writes/feature.ts';
 import { serviceWritesFeature } from './service/feature.ts';
@@ -18,6 +19,7 @@ export const FIXED_SLOTS: ReadonlyMap<number, Feature> = new Map([
 export const LENT_SLOTS: ReadonlyMap<number, Feature> = new Map([
   ...[2, 10, 23, 35].map((slot) => [slot, storageFeature] as const),
   [47, connectionsFeature],
+  [5, callersFeature],
 ]);
 /** These focuses get only the slots above. Each other one also owns a slot, which it uses when it is due. */
 export const WITHOUT_OWN_SLOT: readonly Feature[] = [

@@ -223,6 +223,8 @@ export interface WorkloadSpec {
   /** The operators who move groups between hosts. Default: none. */
   readonly placement?: PlacementSpec | undefined;
   readonly tenants?: TenantsSpec | undefined;
+  /** The number of clients with a name and drawn grants. Default: none. */
+  readonly callers?: number | undefined;
   readonly service?: ServiceSpec | undefined;
 }
 

@@ -1,7 +1,6 @@
-import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
-import type { Fault } from '../../scenario/scenario.ts';
 import { duration, integer, section, size } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
+import { conflictsOfOwnHosts } from '../own-hosts/faults.ts';
 import { generateTenants } from './generate.ts';
 import { SimulatedTenants } from './simulated-tenants.ts';
 
@@ -27,7 +26,7 @@ const tenants = section({
 export const tenantsFeature: Feature = {
   name: 'tenants',
   settings: { workload: { tenants } },
-  findConflicts,
+  findConflicts: (scenario) => conflictsOfOwnHosts(scenario, 'tenants'),
   generateAlone: generateTenants,
   isUsed: ({ workload }) => 'tenants' in workload,
   excludes: 'all',
@@ -49,26 +48,3 @@ export const tenantsFeature: Feature = {
   simulate: (run) =>
     run.scenario.workload.tenants && new SimulatedTenants(run, run.scenario.workload.tenants),
 };
-
-const EXCLUDED_SETTINGS = [
-  ['cluster', 'groups'],
-  ['cluster', 'spares'],
-  ['network', 'tcp'],
-  ['workload', 'service'],
-] as const;
-
-/** The hosts have no operator, so their members, addresses and data must stay. */
-function isTolerated(fault: Fault): boolean {
-  if (fault.kind === 'disk') return fault.how === 'hangs' || fault.how === 'slows';
-  if (fault.kind === 'crash') return fault.moves !== true;
-  return ['partition', 'network', 'pause', 'suspend'].includes(fault.kind);
-}
-
-function findConflicts({ written, timeline }: PartialScenario): Contradiction[] {
-  if (written.workload.tenants === undefined) return [];
-  const paths = [
-    ...EXCLUDED_SETTINGS.filter(([part, key]) => written[part][key] !== undefined),
-    ...timeline.filter(({ step }) => !isTolerated(step.fault)).map(({ faultPath }) => faultPath),
-  ];
-  return paths.map((path) => ({ path, expected: 'this only without `workload.tenants`' }));
-}

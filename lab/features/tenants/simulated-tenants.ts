@@ -9,9 +9,10 @@ import type { GroupDriver } from '../../world/simulated/checked-group.ts';
 import type { StartingProcess } from '../../world/simulated/cluster-extension.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Extension, SimulatedRun } from '../../world/simulated/extension.ts';
+import { type HostedNode, runToEnd } from '../own-hosts/own-hosts.ts';
 import { SlotChecker } from './slot-checker.ts';
 import { defineTenant, LAST_VERSION, ROW_BYTES } from './tenant.ts';
-import { TenantHosts, type TenantNode, UNGUARDED } from './tenant-hosts.ts';
+import { TenantHosts, UNGUARDED } from './tenant-hosts.ts';
 
 /**
  * The *load* is the share of the smallest heap that all rows take, with a second copy of the largest group. The guard must
@@ -21,7 +22,6 @@ import { TenantHosts, type TenantNode, UNGUARDED } from './tenant-hosts.ts';
 const LOAD = { min: 0.6, duringFaults: 0.82, max: 1 };
 /** The share of the smallest heap that the tenant with `replicate: 'commands'` may fill. */
 const UNGUARDED_SHARE = 0.12;
-const STEP_WITHIN_MS = 120_000;
 /** A group refuses an activation or a handler while its thread is short of memory. */
 const OWN_ERRORS = ['KONTIKI_ACTIVATION_REFUSED', 'KONTIKI_COMMAND_FAILED'];
 const RETRY_US = 50_000;
@@ -29,7 +29,7 @@ const RETRY_US = 50_000;
 const REFUSAL_LASTS_MS = 1500;
 
 const tenant = defineTenant('writes', async () => {});
-const callsOf = (node: TenantNode) => tenant.bind(node as never);
+const callsOf = (node: HostedNode) => tenant.bind(node as never);
 
 /** `workload.tenants`: fills and migrates the groups during the faults, and then tests the limits of their heap. */
 export class SimulatedTenants implements Extension {
@@ -61,7 +61,7 @@ export class SimulatedTenants implements Extension {
   }
 
   onProcessStart({ machine, process }: StartingProcess): undefined {
-    this.#hosts.start(machine, process);
+    this.#hosts.startWithHeap(machine, process);
   }
 
   drive(): GroupDriver {
@@ -188,7 +188,7 @@ export class SimulatedTenants implements Extension {
   /** Tries the hosts in turn, because some calls need the leader. Every call here is idempotent. */
   async #untilServed<Result>(
     group: GroupId,
-    make: (node: TenantNode) => Promise<Result>,
+    make: (node: HostedNode) => Promise<Result>,
     hosts: readonly NodeId[] = this.#run.cluster.bootstrapIds,
   ): Promise<Result> {
     const { simulation } = this.#run;
@@ -212,20 +212,11 @@ export class SimulatedTenants implements Extension {
 
   /** Runs the simulation until `work` has ended, and reports a violation if it takes too long. */
   async #step({ name }: Checker, what: string, work: () => Promise<unknown>): Promise<void> {
-    const { simulation, cluster, runUntil, report, isOver } = this.#run;
-    let isDone = false;
-    simulation
-      .sleep(0)
-      .then(work)
-      .then(
-        () => (isDone = true),
-        (error) => simulation.fail(error, 'the tenants'),
-      );
-    await runUntil(cluster.nowMs + STEP_WITHIN_MS, () => isDone);
-    if (!isDone && !isOver())
-      report(
+    const missed = await runToEnd(this.#run, work);
+    if (missed !== null)
+      this.#run.report(
         name,
-        `the tenants did not ${what} within ${STEP_WITHIN_MS} ms. The last error was: ${messageOf(this.#lastError)}`,
+        `the tenants did not ${what} ${missed}. The last error was: ${messageOf(this.#lastError)}`,
       );
   }
 }

@@ -21,7 +21,7 @@ export interface Wiring {
   clientPlatform(client: ClientPlacement): ClientPlatform;
 }
 
-export interface ClientPlacement {
+export interface ClientPlacement extends Pick<DiallingClient, 'caller'> {
   /** The client's number, which is unique within its group. */
   readonly number: number;
   /** The client's name, which is unique within the run. */
@@ -46,7 +46,7 @@ export function messageWiring(network: SimulatedNetwork): Wiring {
     addressOf: (host) => host,
     transport: (process, _clock, machine, address) => simulatedTransport(network, process, machine, address),
     dial: (client) => simulatedDial({ network, ...client }),
-    clientPlatform: ({ name, machine, breaksPerMille }) => {
+    clientPlatform: ({ name, machine, breaksPerMille, caller }) => {
       const process = new SimulatedProcess(simulation, name);
       const clock = new SimulatedClock({ simulation, name }).forProcess(process);
       const random = simulation.random.stream(name);
@@ -57,6 +57,7 @@ export function messageWiring(network: SimulatedNetwork): Wiring {
         sharesLinksOf: machine,
         random: random.stream('connections'),
         breaksPerMille,
+        caller,
       });
       return { clock, random, dial };
     },

@@ -1,5 +1,6 @@
 import { dialTiming } from '../../../../src/client/options.ts';
 import type { Clock, TimerHandle } from '../../../../src/platform/clock.ts';
+import type { NamedCaller } from '../../../../src/platform/grants.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { type ConnectResult, connectPair } from '../../../../src/transport/channels/channel-pair.ts';
 import type {
@@ -33,6 +34,8 @@ export interface DiallingClient {
    * integer from 0 to 1000.
    */
   readonly breaksPerMille: number;
+  /** What the client's credential would prove to a replica. Default: the client has all rights. */
+  readonly caller?: NamedCaller | undefined;
 }
 
 /**
@@ -188,7 +191,9 @@ class SimulatedConnection implements DialledChannel {
       const end = (): void => this.#atClient(() => this.close(`the process at ${address} exited`));
       if (!power) this.#down.send(NOTHING, end);
     });
-    return reached;
+    const { caller } = this.#client;
+    if (caller === undefined) return reached;
+    return { ...reached, accept: (channel) => reached.accept(Object.assign(channel, { caller })) };
   }
 }
 

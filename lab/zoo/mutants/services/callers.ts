@@ -1,0 +1,47 @@
+import type { Mutant } from '../../mutant.ts';
+
+const RULES = 'src/coordination/machine/callers/rules.js';
+/** Few scenarios of a general campaign have named callers. */
+const common = { source: 'docs/reference/credentials.md', testOnly: true } as const;
+
+/** Each of these bugs lets a named caller change or see what it may not. */
+export const callerMutants: readonly Mutant[] = [
+  {
+    ...common,
+    name: 'refused-lease-command-applies',
+    description: "A command with another caller's lease is refused only after it has taken effect.",
+    file: 'src/coordination/machine/coordination-machine.js',
+    edits: [
+      { find: "refuse('not-allowed', ", plant: "this.#run(own, meta, caller), refuse('not-allowed', " },
+    ],
+  },
+  {
+    ...common,
+    name: 'batch-checks-its-first-put',
+    description: 'The gate checks only the first key of a batch of puts.',
+    file: RULES,
+    edits: [{ find: 'at % 3 === 0', plant: 'at === 0' }],
+  },
+  {
+    ...common,
+    name: 'key-event-shows-its-transaction',
+    description:
+      'A watch of keys gets all changes of a transaction, also those that its caller may not read.',
+    file: RULES,
+    edits: [{ find: 'event.keys.every(read.has)', plant: 'true' }],
+  },
+  {
+    ...common,
+    name: 'users-share-idempotency-keys',
+    description: 'The users of one caller get the recorded answers of each other.',
+    file: 'src/definition/origin.js',
+    edits: [{ find: 'JSON.stringify({ caller, user })', plant: 'JSON.stringify({ caller })' }],
+  },
+  {
+    ...common,
+    name: 'callers-share-a-watch',
+    description: 'The watches of different callers share one run of their query.',
+    file: 'src/definition/handlers.js',
+    edits: [{ find: 'asksForVersion(call), caller, user]', plant: 'asksForVersion(call), user]' }],
+  },
+];

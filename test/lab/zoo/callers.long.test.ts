@@ -1,0 +1,41 @@
+import { expect, it } from 'vitest';
+import { callersFeature } from '../../../lab/features/callers/feature.ts';
+import { toYaml } from '../../../lab/fuzz/candidate.ts';
+import { RunSchedule } from '../../../lab/fuzz/run-schedule.ts';
+import { parseScenario, runScenario } from '../../../lab/index.ts';
+import { callerMutants } from '../../../lab/zoo/mutants/services/callers.ts';
+import { mutatedBuild } from './mutated-build.ts';
+
+const cases = [
+  ['refused-lease-command-applies', 'grants-enforced', /^the state (has|lacks) /],
+  ['batch-checks-its-first-put', 'grants-enforced', /"puts".* was answered, although/],
+  ['key-event-shows-its-transaction', 'callers-separate', /for a watch of /],
+  ['users-share-idempotency-keys', 'callers-separate', /for claim\(/],
+  ['callers-share-a-watch', 'callers-separate', /for who\(/],
+] as const;
+
+it('every mutant has a case', () => {
+  expect(cases.map(([name]) => name)).toEqual(callerMutants.map(({ name }) => name));
+});
+
+it.each(cases)(
+  '%s fails %s in a generated scenario, which passes without it',
+  async (mutant, checker, message) => {
+    const mutated = await mutatedBuild(mutant);
+    const schedule = new RunSchedule(1, callersFeature);
+    for (let run = 0; run < 10; run += 1) {
+      const { document, seed } = schedule.next().candidate;
+      const scenario = parseScenario(toYaml(document));
+      const options = { seed, tellsSteps: false, onMissedFault() {} };
+      const { violation } = await mutated.runScenario(scenario, options);
+      if (violation?.checker !== checker || !message.test(violation.message)) continue;
+      const clean = await runScenario(scenario, options);
+      expect(clean.violation).toBeNull();
+      expect(clean.checkers.map(({ name }) => name)).toEqual(
+        expect.arrayContaining(['grants-enforced', 'callers-separate']),
+      );
+      return;
+    }
+    expect.fail('no run detected the mutant');
+  },
+);
