@@ -34,7 +34,7 @@ export function defineTenant(replicate: 'commands' | 'writes', work: () => Promi
       put: (db, id: number, { version }) => void db.notes.put({ id, text: TEXT, version }),
       clear: (db) => void db.notes.clear(),
     },
-    queries: { versions: (db) => db.notes.list().map(({ version }) => version) },
+    queries: { versions: (db) => Array.from(db.notes.scan(), ({ version }) => version) },
     versions: { 2: step(2), [LAST_VERSION]: step(LAST_VERSION) },
   });
 }
