@@ -112,7 +112,8 @@ spec:
   selector:
     matchLabels: {app: app, role: member}
 ---
-# The clients run the same image without data. Scale them freely, also to zero.
+# The clients run the same image without data. Scale them freely, also to zero. To limit their rights, give them
+# another Secret, whose KONTIKI_SECRET is a credential: node_modules/kontiki/docs/guide/credentials.md
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -2,7 +2,7 @@
 // place it in a cluster:
 //
 //   KONTIKI_ENDPOINTS  all members, as ID=HOST:PORT, separated by commas
-//   KONTIKI_SECRET     the secret of all instances, from `npx kontiki secret`
+//   KONTIKI_SECRET     the cluster's secret, from `npx kontiki secret`. A client can have one from `npx kontiki credential`.
 //   KONTIKI_ID         the id of this member, unless that is its host name
 //   KONTIKI_DIRECTORY  the directory for this member's data
 //   KONTIKI_ROLE       `client` for an instance that is no member, and needs neither an id nor a directory

@@ -42,6 +42,7 @@ services:
     volumes: ['n3:/data']
 
   # A client has no data, so you can run any number: docker compose up --detach --scale client=5
+  # To limit its rights, give it a credential as its KONTIKI_SECRET: node_modules/kontiki/docs/guide/credentials.md
   client:
     <<: *instance
     environment:

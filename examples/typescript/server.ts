@@ -17,6 +17,8 @@ const BODY_BYTES_MAX = 10_000;
 // The replica runs in a worker thread, which loads hotel.ts under `npm run dev`, and otherwise the compiled hotel.js. This waits
 // until the cluster can serve calls.
 const cluster = await start({ module: new URL(`hotel${extname(import.meta.url)}`, import.meta.url) });
+// This server has no logins. Once it has, also bind for each request, with `hotel.bind(cluster.machine(), { user })`. Handlers
+// must take the user from `meta.user`, and never from their input, which comes from the request.
 const desk = hotel.bind(cluster.machine());
 
 const mailer: Mailer = {
@@ -30,7 +32,8 @@ void deliverOutbox(cluster, mailer, stopping.signal);
 /** Returns the result of a request, or undefined if it has no route. */
 async function answer(request: IncomingMessage, path: string): Promise<object | undefined> {
   const [, id] = /^\/bookings\/(\d+)/.exec(path) ?? [];
-  // A client that repeats a request with the same key, on any server, gets the first outcome.
+  // A client that repeats a request with the same key, on any server, gets the first outcome. Keys belong to the bound user, so
+  // without one all clients share them, and must choose random ones.
   const options = { idempotencyKey: request.headersDistinct['idempotency-key']?.[0] };
   switch (`${request.method} ${path.replace(/\d+/, ':id')}`) {
     case 'POST /bookings':

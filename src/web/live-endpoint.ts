@@ -57,11 +57,14 @@ const TEXT = { 'content-type': 'text/plain; charset=utf-8' };
 
 /**
  * Returns a response with one event stream for all values that a page's `liveClient` asks for. The page can reach only what the
- * functions in `values` return. Their input comes from the browser, whatever its type says. See docs/reference/web.md#liveendpoint.
+ * functions in `values` return. Their input comes from the browser, whatever its type says, so a query takes the user from
+ * `meta.user`. See docs/reference/web.md#liveendpoint.
  *
  * ```ts
- * export const GET = ({ request, locals }) =>
- *   liveEndpoint(request, { cards: (column: string) => [board.cards, { tenant: locals.tenant, column }] });
+ * export function GET({ request, locals }) {
+ *   const own = board.bind(cluster.machine(), { user: locals.user });
+ *   return liveEndpoint(request, { cards: (column: string) => [own.cards, column] });
+ * }
  * ```
  *
  * @param request - A standard request, or that of Fastify.
