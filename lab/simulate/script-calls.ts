@@ -4,6 +4,7 @@ import type { ProposeOptions } from '../../src/common/requests/request.ts';
 import type { SubscribeOptions, Subscription } from '../../src/common/subscriptions/subscription.ts';
 import type { StateMachine } from '../../src/node/base/state-machine.ts';
 import type { RaftNode } from '../../src/node/raft-node.ts';
+import type { NamedCaller } from '../../src/platform/grants.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Link } from '../faults/world.ts';
 import { type Call, describeCall, textOf, transmitted } from '../under-faults/cluster/calls.ts';
@@ -18,6 +19,7 @@ import type { LateDeliveries } from './faults/late-deliveries.ts';
 import { LateValues, type Values } from './faults/late-values.ts';
 import type { LostAnswers } from './faults/lost-answers.ts';
 import { NO_FAULT, type ScriptFaults } from './faults/script-faults.ts';
+import { asAdmitted, namedCallerOf, type ScriptedCredential } from './script-caller.ts';
 import { ScriptClient } from './script-client.ts';
 import type { ScriptThread, Wait } from './script-thread.ts';
 import type { ScriptedClient, ScriptedNode } from './scripted-cluster.ts';
@@ -29,6 +31,8 @@ type Node = RaftNode<SentCommand, unknown, unknown, unknown>;
 /** The way to a node or a client. */
 interface Route {
   readonly caller: string;
+  /** Set for a client with a name and grants. */
+  readonly named?: NamedCaller | undefined;
   readonly isRemote: boolean;
   propose(command: SentCommand, options: ProposeOptions | undefined): Promise<unknown>;
   read(query: unknown, options: ReadOptions | undefined, call: Call): Promise<unknown>;
@@ -91,7 +95,8 @@ export class ScriptCalls {
   }
 
   /** The client has a machine of its own, which no step can select. */
-  client(): ScriptedClient<Untyped> {
+  client(credential?: ScriptedCredential): ScriptedClient<Untyped> {
+    const named = credential === undefined ? undefined : namedCallerOf(credential);
     const { world } = this.#cluster;
     this.#clients += 1;
     const number = this.#clients;
@@ -100,11 +105,18 @@ export class ScriptCalls {
     const client = new ScriptClient(this.#cluster, name, {
       members: world.members.map((id) => ({ id, address: world.machine(id).address })),
       codec: sentCommandCodec(this.#subject.codec),
-      platform: world.wiring.clientPlatform({ number, name, machine: name, breaksPerMille: 0 }),
+      platform: world.wiring.clientPlatform({
+        number,
+        name,
+        machine: name,
+        breaksPerMille: 0,
+        caller: named,
+      }),
     });
     return {
       ...this.#callsOn({
         caller: name,
+        named,
         isRemote: true,
         propose: (command, options) => client.main.propose(command, options),
         read: async (query, options, call) => {
@@ -219,16 +231,17 @@ export class ScriptCalls {
   }
 
   #call(
-    { caller, isRemote }: Route,
+    { caller, named, isRemote }: Route,
     { kind, value: given, consistency }: Pick<Call, 'kind' | 'value' | 'consistency'>,
     timeoutMs: number | undefined,
     send: (call: Call) => Promise<unknown>,
   ): Promise<unknown> {
     const cluster = this.#cluster;
-    const named = (value: unknown): unknown => (this.#subject.isDefined ? printedAsCall(value) : value);
+    const shown = (value: unknown): unknown => (this.#subject.isDefined ? printedAsCall(value) : value);
     const perform = async (): Promise<unknown> => {
       // The script may change its object afterwards.
-      const value = named(isRemote && kind === 'query' ? transmitted(given) : copyQuery(given));
+      const copy = isRemote && kind === 'query' ? transmitted(given) : copyQuery(given);
+      const value = shown(asAdmitted(cluster, named, { kind, value: copy }));
       const call = cluster.clients.record({ caller, isRemote, kind, value, consistency });
       try {
         const result = await this.#lostAnswers.pass(call, send(call));
@@ -250,7 +263,7 @@ export class ScriptCalls {
       }
     };
     return this.#thread.wait(
-      () => `${describeCall({ kind, value: named(given), consistency })} on ${caller}`,
+      () => `${describeCall({ kind, value: shown(given), consistency })} on ${caller}`,
       perform,
       timeoutMs,
     );

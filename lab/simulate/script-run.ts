@@ -223,7 +223,7 @@ export class ScriptRun {
           () => 'a leader with a quorum',
           () => calls.leader().then(node),
         ),
-      client: () => thread.call(() => calls.client(), ENDED_CLIENT),
+      client: (credential) => thread.call(() => calls.client(credential), ENDED_CLIENT),
       sleep: (ms) => thread.sleep(ms),
       skip: (ms) => this.skips.skip(ms),
       inject: (step) => thread.call(() => this.#faults.inject(step), NO_FAULT),

@@ -1,4 +1,5 @@
 // The objects that a script works with.
+import type { CredentialOptions } from '../../src/client/credential.ts';
 import type { ReadOptions } from '../../src/common/requests/read-options.ts';
 import type { ProposeOptions, RequestOptions } from '../../src/common/requests/request.ts';
 import type { NodeStatus } from '../../src/common/status/node-status.ts';
@@ -20,8 +21,11 @@ export interface ScriptedCluster<Machine extends AnyStateMachine = Defined> {
   /**
    * Connects a new client, as `connect` does. It finds the leader and retries, and only its `cutOff` separates it from the nodes.
    * Followers answer its `local` reads too, as they do under `start()`.
+   *
+   * @param credential - Makes the client a named caller, with only these rights. Default: it has those of the secret.
+   * @throws InvalidOptions if the name or a grant is invalid.
    */
-  client(): ScriptedClient<Machine>;
+  client(credential?: Pick<CredentialOptions, 'name' | 'allow'>): ScriptedClient<Machine>;
   /** Lets this many milliseconds of simulated time pass. */
   sleep(ms: number): Promise<void>;
   /**

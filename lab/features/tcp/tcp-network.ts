@@ -1,8 +1,9 @@
 import { dialTiming } from '../../../src/client/options.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
+import type { NamedCaller } from '../../../src/platform/grants.ts';
 import type { Resolver } from '../../../src/platform/system/node-resolver.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { Dial } from '../../../src/transport/client-channel.ts';
+import type { AcceptClient, Dial } from '../../../src/transport/client-channel.ts';
 import type { Transport } from '../../../src/transport/contract.ts';
 import { tcpDial } from '../../../src/transport/tcp/dial.ts';
 import { TcpEndpoint } from '../../../src/transport/tcp/transport.ts';
@@ -66,6 +67,8 @@ export class TcpNetwork implements Wiring {
   readonly #clients = new Map<string, ClientProcess>();
   /** The placement of the first client with each number. Each group numbers its temporary clients by itself. */
   readonly #placements = new Map<number, string>();
+  /** The named callers, by the machine that each has for itself. The simulated connections have no certificates. */
+  readonly #callers = new Map<NodeId, NamedCaller>();
   readonly #report: SimulatedRun['report'];
 
   constructor(network: SimulatedNetwork, spec: TcpSpec, report: SimulatedRun['report'], firewall?: Firewall) {
@@ -114,6 +117,8 @@ export class TcpNetwork implements Wiring {
       platform: { clock: checked.clock, random },
     });
     const transport = new TcpEndpoint({ ...settings, net: checked.net });
+    const serve = transport.serveClients.bind(transport);
+    transport.serveClients = (group, accept) => serve(group, this.#namingCallers(accept));
     this.#servers.push({ net, transport });
     net.aroundRead = this.#checkReads({ net, transport });
     return transport;
@@ -133,7 +138,8 @@ export class TcpNetwork implements Wiring {
   }
 
   /** The clients of all groups that have the same number and placement run in one process, and share its connections. */
-  clientPlatform({ number, name, machine, breaksPerMille }: ClientPlacement): ClientPlatform {
+  clientPlatform({ number, name, machine, breaksPerMille, caller }: ClientPlacement): ClientPlatform {
+    if (caller !== undefined) this.#callers.set(machine, caller);
     const resetsPerMille = Math.max(this.spec.resetsPerMille, breaksPerMille);
     const placement = `on ${machine} with ${resetsPerMille} resets`;
     const first = this.#placements.getOrInsert(number, placement);
@@ -190,6 +196,14 @@ export class TcpNetwork implements Wiring {
           `${net.process.name} has ${length} connections to ${address}, although its clients can share them`,
         );
       return channel;
+    };
+  }
+
+  #namingCallers(accept: AcceptClient): AcceptClient {
+    return (channel, identify) => {
+      const address = this.#callers.size === 0 ? undefined : identify?.()?.address;
+      const caller = this.#callers.get(address?.replace(/:\d+$/, '') ?? '');
+      return accept(Object.assign(channel, caller && { caller }), identify);
     };
   }
 

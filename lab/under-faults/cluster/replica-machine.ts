@@ -14,7 +14,7 @@ import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { Index, Position } from '../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../src/storage/library-format.ts';
 import { type Environment, withEnvironment } from '../../sandbox/environment.ts';
-import { everyHook, wrappingHooks } from '../../world/simulated/every-hook.ts';
+import { everyHook, withRulesOf, wrappingHooks } from '../../world/simulated/every-hook.ts';
 import type { CreatedMachine } from '../instance/created-machine.ts';
 import { copyQuery, printBriefly } from '../instance/print.ts';
 import type { Code } from '../instance/subject.ts';
@@ -22,7 +22,7 @@ import type { UntypedStateMachine } from '../instance/untyped-machine.ts';
 import { type LeaderSurroundings, leaderHooks } from '../writes/leader-hooks.ts';
 import type { HandlerStep } from './handler-dates.ts';
 import { readAhead } from './real-calls.ts';
-import type { SentCommand } from './sent-command.ts';
+import { type SentCommand, sentCommandRules } from './sent-command.ts';
 
 /** The parts of the cluster run that a replica's state machine needs. */
 export interface Surroundings {
@@ -117,9 +117,13 @@ export class ReplicaMachine {
         },
       }),
       ...(given !== undefined && {
-        [hooks]: withoutNodeServices(
-          this.#wrapHooks(leader === null ? given : leaderHooks(given, leader)),
-          this.#around,
+        [hooks]: withRulesOf(
+          given,
+          withoutNodeServices(
+            this.#wrapHooks(leader === null ? given : leaderHooks(given, leader)),
+            this.#around,
+          ),
+          sentCommandRules,
         ),
       }),
     };

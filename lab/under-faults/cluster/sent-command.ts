@@ -1,4 +1,5 @@
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
+import type { CallerRules } from '../../../src/node/base/caller-rules.ts';
 
 /** A user's command, tagged with an operation number that identifies it in the log. */
 export interface SentCommand {
@@ -15,6 +16,12 @@ export function sentCommandCodec(codec: CommandCodec<unknown>): CommandCodec<Sen
     encode: ({ operation, command }) => withOperation(operation, codec.encode(command)),
     decode: (bytes) => ({ operation: operationOf(bytes), command: codec.decode(userBytes(bytes)) }),
   };
+}
+
+/** Lets the rules for a named caller see each command without its operation number. */
+export function sentCommandRules(rules: CallerRules): CallerRules {
+  const command = (sent: SentCommand): SentCommand => ({ ...sent, command: rules.command(sent.command) });
+  return { ...rules, command };
 }
 
 /** The operation number of an entry that holds the writes of a timer, and so has no caller. */

@@ -1,3 +1,5 @@
+import { isEnvelope, originOf } from '../../../src/definition/envelope.ts';
+import { NO_ORIGIN } from '../../../src/definition/origin.ts';
 import { inspectContent } from '../../support/revealed.ts';
 
 /**
@@ -49,10 +51,16 @@ function normalize(text: string): string {
 export function printBriefly(value: unknown): string {
   if (standIns.has(value as object)) return printBriefly(standIns.get(value as object));
   if (Array.isArray(value) && calls.has(value))
-    return `${value[1]}(${value[2] === undefined ? '' : printBriefly(value[2])})${calls.get(value)}`;
+    return `${value[1]}(${value[2] === undefined ? '' : printBriefly(value[2])})${describeOrigin(value)}${calls.get(value)}`;
   const options = { ...fullDepth, maxArrayLength: 20, maxStringLength: 100, depth: 6 };
   const text = inspectContent(value, options).replaceAll(NO_PROTOTYPE, '');
   return text.length <= BRIEF_LENGTH ? text : `${text.slice(0, BRIEF_LENGTH)}…`;
+}
+
+function describeOrigin(call: unknown): string {
+  const { caller, user } = isEnvelope(call) ? originOf(call) : NO_ORIGIN;
+  const byCaller = caller === undefined ? '' : ` by the caller ${printBriefly(caller)}`;
+  return user === undefined ? byCaller : `${byCaller} for the user ${printBriefly(user)}`;
 }
 
 /** Makes `printBriefly` show a call of a definition as its caller wrote it, and not as its envelope. */
