@@ -14,8 +14,10 @@ import { sortsByRank, withoutRankSorter } from './ranked-search.ts';
 import { type RunnerRole, unlessRefused } from './sql-runner.ts';
 import { isSymbol, isWord, type ParsedStatement, statementsOf, type Token } from './sql-text.ts';
 import {
+  IGNORED_PRAGMAS,
   introspectionOf,
   isIgnored,
+  isOn,
   kindOf,
   pragmaOf,
   ROLLBACK_MARK,
@@ -66,8 +68,6 @@ class Command {
 }
 
 /** A dump sets `writable_schema` around its AUTOINCREMENT counters. Writes to the schema table stay refused. */
-const IGNORED_PRAGMAS =
-  /^(analysis_limit|auto_vacuum|busy_timeout|cache_size|encoding|journal_mode|journal_size_limit|locking_mode|mmap_size|optimize|page_size|secure_delete|synchronous|temp_store|wal_autocheckpoint|wal_checkpoint|writable_schema)$/;
 const KEY_VIOLATED = { code: 'SQLITE_CONSTRAINT_FOREIGNKEY', rawCode: 787 };
 
 /**
@@ -369,5 +369,4 @@ function isFts5Option(tokens: readonly Token[], shadows: ReadonlySet<string>): b
   return columns.includes('rank') && columns.some((name) => shadows.has(`${name}_config`));
 }
 
-const isOn = (value: string): boolean => /^(on|yes|true|0*[1-9]\d*)$/.test(value);
 const rowidRefusal = (): CommandRefused => new CommandRefused(`a rowid above ${ROWID_MAX} is not allowed`);

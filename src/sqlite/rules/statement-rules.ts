@@ -93,6 +93,11 @@ export function pragmaOf(
   return { name: name?.text ?? '', value: rest.find(({ kind }) => kind !== 'symbol')?.text ?? null };
 }
 
+export const IGNORED_PRAGMAS =
+  /^(analysis_limit|auto_vacuum|busy_timeout|cache_size|encoding|journal_mode|journal_size_limit|locking_mode|mmap_size|optimize|page_size|secure_delete|synchronous|temp_store|wal_autocheckpoint|wal_checkpoint|writable_schema)$/;
+
+export const isOn = (value: string): boolean => /^(on|yes|true|0*[1-9]\d*)$/.test(value);
+
 /** Returns the `SELECT` for a pragma that only describes the schema or the data, or null for another statement. */
 export function introspectionOf({ tokens, text }: ParsedStatement): ParsedStatement | null {
   const pragma = pragmaOf(tokens);

@@ -1,6 +1,8 @@
 import { type CallerRules, NotAllowed, requireGrant } from '../../../node/base/caller-rules.ts';
 import { type NamedCaller, patternsOf } from '../../../platform/grants.ts';
-import { piecesOf, statementsOf } from '../../rules/sql-text.ts';
+import { endOfPiece, kindOfPiece } from '../../rules/sql-pieces.ts';
+import { statementsOf } from '../../rules/sql-text.ts';
+import { IGNORED_PRAGMAS, introspectionOf, isOn, pragmaOf } from '../../rules/statement-rules.ts';
 import type { WireStatement } from '../protocol/protocol.ts';
 import { decodeCommand, decodeQuery, statementsIn, type TransactionStep } from './commands.ts';
 
@@ -10,7 +12,9 @@ type Level = (typeof LEVELS)[number];
 
 /** The first words of the statements that cannot change the schema, or turn its constraints off. */
 const ROW_WORD =
-  /^(select|values|with|insert|replace|update|delete|begin|commit|end|savepoint|release|rollback)$/i;
+  /^(select|values|with|explain|insert|replace|update|delete|begin|commit|end|savepoint|release|rollback)$/i;
+/** A longer pragma is not parsed, and needs `sql:*`. */
+const PRAGMA_LENGTH_MAX = 1000;
 
 /** A query process cannot write, so only the statements for the writer are read here. Every transaction takes the write lock. */
 export function sqlRules(caller: NamedCaller): CallerRules {
@@ -63,12 +67,32 @@ function levelOf(statements: readonly WireStatement[]): Level {
   return statements.every(keepsSchema) ? 'write' : '*';
 }
 
-/** The writer refuses a text with values unless it has a single statement, so its first word decides. */
+/**
+ * This runs on the replica's thread, for any caller and up to `commandBytesMax`, so it builds no tokens. A semicolon ends every
+ * statement but `CREATE TRIGGER`, whose first word already decides. The writer refuses a text with values unless it has a single
+ * statement.
+ */
 function keepsSchema([sql, values]: WireStatement): boolean {
-  if (values === null) return statementsOf(sql).every(({ tokens }) => ROW_WORD.test(tokens[0]?.text ?? ''));
-  return ROW_WORD.test(
-    piecesOf(sql).find(({ isSpace, source }) => !isSpace && source !== ';')?.source ?? 'select',
-  );
+  for (let at = 0; at < sql.length;) {
+    const [start, end] = [at, endOfPiece(sql, at)];
+    at = end;
+    if (sql[start] === ';' || kindOfPiece(sql, start, end) === 'space') continue;
+    const isRowWord = ROW_WORD.test(sql.slice(start, end));
+    if (isRowWord && values !== null) return true;
+    while (at < sql.length && sql[at] !== ';') at = endOfPiece(sql, at);
+    if (!isRowWord && !isHarmlessPragma(sql.slice(start, at))) return false;
+  }
+  return true;
+}
+
+/** Libraries send such pragmas when they connect. The writer checks deferred keys when the command ends. */
+function isHarmlessPragma(sql: string): boolean {
+  const [statement] = sql.length > PRAGMA_LENGTH_MAX ? [] : statementsOf(sql);
+  const pragma = pragmaOf(statement?.tokens ?? []);
+  if (statement === undefined || pragma === null) return false;
+  const { name, value } = pragma;
+  if (name === 'foreign_keys') return value === null || isOn(value);
+  return name === 'defer_foreign_keys' || IGNORED_PRAGMAS.test(name) || introspectionOf(statement) !== null;
 }
 
 function refuseUnknown(): never {
