@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
@@ -57,7 +58,10 @@ it('each grant allows its own commands, and a refusal names the missing one', as
       ['read:a/*', 'write:a/*'],
     ],
     [['kv', 'put', 'a/1', '2'], ['write:a/*']],
-    [['locks', 'a/'], ['lock:a/*']],
+    [
+      ['locks', 'a/'],
+      ['lock:a/*', ...admins],
+    ],
     [
       ['sql', 'SELECT * FROM t'],
       ['sql:read', 'sql:write', 'sql:*'],
@@ -84,6 +88,41 @@ it('each grant allows its own commands, and a refusal names the missing one', as
   }
   expect(wrong).toEqual([]);
   expect(member.log.join('\n')).toContain('admin call backup from ada at');
+});
+
+it('an operator with admin:* takes a lock from another caller, and no other caller can', async () => {
+  const endpoints = await endpointsOf('a');
+  const common = { thread: 'main', endpoints };
+  const member = await started({ ...common, id: 'a', secret: SECRET });
+  const secret = await credential('worker', '--allow', 'lock:stuck', '--allow', 'write:owned');
+  const worker = await started({ ...common, role: 'client', secret });
+  const held = Promise.withResolvers();
+  const hold = ({ signal }) => {
+    held.resolve();
+    return once(signal, 'abort');
+  };
+  worker.locks.request('stuck', hold).catch(() => {});
+  await held.promise;
+  const release = async (grant) => {
+    const KONTIKI_SECRET = await credential('ada', '--allow', grant);
+    return kontiki({ KONTIKI_ENDPOINTS: endpoints[0], KONTIKI_SECRET }, 'locks', 'stuck', '--release');
+  };
+  expect(await release('lock:*')).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('only its own leases'),
+  });
+  expect((await member.locks.query('stuck')).held).toHaveLength(1);
+  expect(await release('admin:*')).toMatchObject({ code: 0 });
+  expect((await member.locks.query('stuck')).held).toEqual([]);
+
+  const lease = await worker.leases.grant();
+  await worker.kv.put('owned', 1, { lease });
+  const operator = await started({
+    ...common,
+    role: 'client',
+    secret: await credential('ada', '--allow', 'admin:*'),
+  });
+  expect(await operator.leases.get(lease.id)).toMatchObject({ keys: ['owned'] });
 });
 
 it('status names the callers, notes lists that differ, and fails for one that cannot be read', async () => {

@@ -23,6 +23,7 @@ export const GRANTS = [
 const READERS = ['read:a/*', 'write:a/*'];
 const WRITERS = ['write:a/*'];
 const LOCKERS = ['lock:a/*'];
+const OBSERVERS = [...LOCKERS, 'admin:*'];
 const LEASERS = ['write:a/*', 'lock:a/*', 'job:nightly', 'admin:*'];
 const MONITORS = ['admin:status', 'admin:*'];
 const NO_LEASE = 987_654;
@@ -93,14 +94,14 @@ const keys = {
   revision: [query('revision'), GRANTS],
   lease: [query('lease', NO_LEASE), LEASERS],
   grants: [query('grants', NO_LEASE), LEASERS],
-  lock: [query('lock', 'a/x'), LOCKERS],
-  locks: [query('locks', 'a/', 'a0'), LOCKERS],
-  'locks with any name': [query('locks', '', null), []],
-  leader: [query('leader', 'a/x'), LOCKERS],
+  lock: [query('lock', 'a/x'), OBSERVERS],
+  locks: [query('locks', 'a/', 'a0'), OBSERVERS],
+  'locks with any name': [query('locks', '', null), ['admin:*']],
+  leader: [query('leader', 'a/x'), OBSERVERS],
   status: [query('status'), MONITORS],
   'watch of a prefix': [follow('coordination.keys', { from: 'a/', to: 'a0' }), READERS],
   'watch of all keys': [follow('coordination.keys'), []],
-  'watch of an election': [follow('coordination.locks', one('ea/x')), LOCKERS],
+  'watch of an election': [follow('coordination.locks', one('ea/x')), OBSERVERS],
   'watch of a lease': [follow('coordination.locks', one('l1')), LEASERS],
   'watch of all locks': [follow('coordination.locks'), []],
 };
@@ -157,6 +158,9 @@ const sql = {
   'a batch': [inSql((db) => db.batch([INSERT, INSERT])), SQL_WRITERS],
   'a script of rows': [inSql((db) => db.executeMultiple(`BEGIN; ${INSERT}; COMMIT`)), SQL_WRITERS],
   'a transaction': [inTransaction(INSERT), SQL_WRITERS],
+  'a query plan in a transaction': [inTransaction('EXPLAIN QUERY PLAN SELECT * FROM t'), SQL_WRITERS],
+  'a pragma that reads, in a batch': [inSql((db) => db.batch([INSERT, 'PRAGMA table_info(t)'])), SQL_WRITERS],
+  'a pragma that turns foreign keys on': [inSql((db) => db.execute('PRAGMA foreign_keys = ON')), SQL_WRITERS],
   'a new table': [inSql((db) => db.execute(`/* INSERT */ ;${CREATE}`)), ['sql:*']],
   'a batch with a new table': [inSql((db) => db.batch([INSERT, CREATE])), ['sql:*']],
   'a script with a new table': [inSql((db) => db.executeMultiple(`${INSERT}; ${CREATE}`)), ['sql:*']],

@@ -48,7 +48,7 @@ export interface Rights {
   readonly lock: Names;
   /** Those whose holders it may see. */
   readonly observe: Names;
-  /** Whether it may change the settings and the counters of the store. */
+  /** Whether it may change the settings and the counters of the store, and inspect and revoke any lease. */
   readonly isAdmin: boolean;
   readonly isMonitor: boolean;
 }
@@ -77,6 +77,7 @@ export function rightsOf(caller: NamedCaller): Rights {
       ...lock,
       ...locksOf(monitored),
       ...(isMonitor ? [`${READING_PREFIX}*`] : []),
+      ...(isAdmin ? ['*'] : []),
     ]),
     isAdmin,
     isMonitor,

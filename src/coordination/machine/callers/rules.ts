@@ -29,16 +29,20 @@ const events = eventCodec();
 export function coordinationRules(state: () => State, caller: NamedCaller): CallerRules {
   const rights = rightsOf(caller);
   const isOwn = (lease: number): boolean => state().leases.get(lease)?.owner === caller.name;
+  // An operator takes a lock from a stuck holder by inspecting and revoking the holder's lease.
+  const operates = ([kind]: readonly unknown[]): boolean =>
+    rights.isAdmin && (kind === 'lease' || kind === 'revoke');
   return {
     command(given) {
       const command = listIn(given) as CoordinationCommand;
       checkCommand(rights, command);
-      return concernsLeases(command) ? [AS_CALLER, caller.name, ...command] : command;
+      return concernsLeases(command) && !operates(command) ? [AS_CALLER, caller.name, ...command] : command;
     },
     query(given) {
       const query = listIn(given) as CoordinationQuery;
       checkQuery(rights, query);
-      return query[0] === 'lease' || query[0] === 'grants' ? [AS_CALLER, caller.name, ...query] : query;
+      const isOfLease = query[0] === 'lease' || query[0] === 'grants';
+      return isOfLease && !operates(query) ? [AS_CALLER, caller.name, ...query] : query;
     },
     subscription: (stream, keys) => checkSubscription(rights, stream, keys),
     event: (stream, event) =>
