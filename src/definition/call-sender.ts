@@ -179,7 +179,7 @@ function copyOrRefusal(given: unknown, copy: typeof copyData): unknown {
 }
 
 function asCall(envelope: Envelope, user: string | undefined): DefinedCall {
-  return (user === undefined ? envelope : withOrigin(envelope, { user })) as unknown as DefinedCall;
+  return (user === undefined ? envelope : withOrigin(envelope, undefined, user)) as unknown as DefinedCall;
 }
 
 /** A call from `bind` that is malformed in both formats has an origin, which the cluster does not take yet. */

@@ -17,12 +17,15 @@ export function isUserName(user: unknown): user is string {
 }
 
 /** A field that only a later release knows may be a restriction, so it makes the call malformed. */
-export function isOrigin({ format: _, ...fields }: Origin & { readonly format?: unknown }): boolean {
-  const entries = Object.entries(fields);
-  return (
-    entries.length > 0 &&
-    entries.every(([tag, name]) => (tag === 'caller' || tag === 'user') && isUserName(name))
-  );
+export function isOrigin(head: Origin): boolean {
+  // Each call is checked several times, so this allocates nothing.
+  let isNamed = false;
+  for (const tag in head) {
+    if (tag === 'format') continue;
+    if ((tag !== 'caller' && tag !== 'user') || !isUserName(head[tag])) return false;
+    isNamed = true;
+  }
+  return isNamed;
 }
 
 /** Returns a short name of an origin, or null for a call without one. It is a part of stored keys, so it must never change. */

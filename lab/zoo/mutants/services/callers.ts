@@ -20,7 +20,7 @@ export const callerMutants: readonly Mutant[] = [
     name: 'batch-checks-its-first-put',
     description: 'The gate checks only the first key of a batch of puts.',
     file: RULES,
-    edits: [{ find: 'at % 3 === 0', plant: 'at === 0' }],
+    edits: [{ find: 'at += 3', plant: 'at = fields.length' }],
   },
   {
     ...common,

@@ -61,10 +61,12 @@ function checkCommand(rights: Rights, command: CoordinationCommand): void {
     case 'put':
       write.require(command[1]);
       break;
-    case 'puts':
+    case 'puts': {
       requireAny(rights);
-      for (const [at, field] of listIn(command[1]).entries()) if (at % 3 === 0) write.require(field);
+      const fields = listIn(command[1]);
+      for (let at = 0; at < fields.length; at += 3) write.require(fields[at]);
       break;
+    }
     case 'transaction':
       requireAny(rights);
       for (const [target, name] of command[1]) (target === 'lock' ? lock : read).require(name);
