@@ -124,6 +124,39 @@ describe.each(Object.keys(SERVERS))('on %s', (server) => {
   });
 });
 
+describe('a transport that wraps the channels of another', () => {
+  async function serve(fieldsOf) {
+    const [member] = await newMembers();
+    const transport = tcpTransport({ listen: member.address, secret: SECRET });
+    const serveClients = transport.serveClients.bind(transport);
+    const wrap = (channel) => ({
+      queuedBytes: 0,
+      send: (message) => channel.send(message),
+      close: (reason) => channel.close(reason),
+      ...fieldsOf(channel),
+    });
+    transport.serveClients = (group, accept) =>
+      serveClients(group, (channel, identify) => accept(wrap(channel), identify));
+    const members = [member];
+    const options = { id: member.id, transport, storage: memoryStorage(), bootstrap: { members } };
+    const node = await RaftNode.open({ ...options, ...coordination(), serveClients: true });
+    onTestFinished(() => node.close());
+    await clientOf(members, SECRET).propose(['put', 'b', 1, 0]);
+    return clientOf(members, await credential('worker', ['read:a']));
+  }
+
+  it('keeps the gate if it passes the caller on', async () => {
+    const worker = await serve(({ caller }) => ({ caller }));
+    expect(await worker.read(['get', 'a'])).toBeNull();
+    await expect(worker.read(['get', 'b'])).rejects.toMatchObject({ reason: 'not-allowed' });
+  });
+
+  it('serves no credential if it drops the caller', async () => {
+    const worker = await serve(() => ({}));
+    await expect(worker.read(['get', 'b'], { timeoutMs: 1500 })).rejects.toThrow('`caller`');
+  });
+});
+
 const sourceOf = (path) => readFileSync(new URL(`../../src/${path}`, import.meta.url), 'utf8');
 
 it('the table has every command and query of coordination', () => {

@@ -42,6 +42,7 @@ const REFUSAL_EVENTS_PER_SECOND = 10;
 
 interface AdminClient {
   readonly channel: ClientChannel;
+  readonly named: NamedCaller | undefined;
   readonly identify: IdentifyClient;
   /** The calls that are running, by request id. */
   readonly calls: Map<number, AdminCall>;
@@ -85,7 +86,7 @@ export class AdminService {
     if (!serveAdmin) return null;
     const service = new AdminService(clock, emit, serveAdmin !== true && serveAdmin.insecure === true, host);
     transport.serveClients?.(ADMIN_CHANNEL, (channel, identify = () => UNIDENTIFIED) =>
-      service.#accept({ channel, identify, calls: new Map() }),
+      service.#accept({ channel, identify, named: channel.caller, calls: new Map() }),
     );
     return service;
   }
@@ -145,11 +146,10 @@ export class AdminService {
   }
 
   #onCall(client: AdminClient, request: CallRequest): void {
-    const { channel, calls } = client;
+    const { channel, named, calls } = client;
     if (calls.has(request.id)) throw new MalformedFrame(`admin call ${request.id} is already running`);
     const identity = client.identify(request);
     if (identity === null) return;
-    const named = channel.caller;
     const caller = {
       address: identity.address,
       subject: named?.name ?? identity.certificate?.subject ?? null,
