@@ -37,6 +37,13 @@ export class Revocations {
     }
   }
 
+  /** Whether this list refuses all credentials that an entry of another list does. */
+  covers(entry: string): boolean {
+    return parse([entry])
+      .entries()
+      .every(([name, upTo]) => upTo <= (this.#revokedUpTo.get(name) ?? Number.NEGATIVE_INFINITY));
+  }
+
   /** Returns why a credential may no longer be used, or null. */
   whyEnded({ name, issuedAt, expiresAt }: NamedCaller, nowMs: number): string | null {
     if (issuedAt <= (this.#revokedUpTo.get(name) ?? Number.NEGATIVE_INFINITY))

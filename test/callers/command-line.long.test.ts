@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
+import { differingLists } from '../../cli/operate/cluster/diagnosis/caller-findings.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { endpointsOf, started } from '../service/support.ts';
 import { runCli } from '../support/cli.ts';
@@ -29,6 +30,7 @@ async function credential(name, ...flags) {
 
 it.each([
   [{}, ['--allow', 'call:*'], 'KONTIKI_SECRET: it is not set'],
+  [{}, ['--allow', 'call:*'], 'KONTIKI_SECRET_FILE to standalone/secret'],
   [{ KONTIKI_SECRET: SECRET }, ['--allow', 'claim'], '--allow: expected call:NAME'],
   [{ KONTIKI_SECRET: SECRET }, ['--allow', 'call:*', '--valid-for', '90'], '--valid-for'],
 ])('`kontiki credential` refuses bad input (%#)', async (variables, flags, message) =>
@@ -143,6 +145,15 @@ it('status names the callers, notes lists that differ, and fails for one that ca
   await expect
     .poll(() => kontiki(variables, 'status'), PATIENTLY)
     .toMatchObject({ code: 1, out: expect.stringContaining('a keeps its previous list of revoked callers') });
+});
+
+it('status does not blame a member whose wider entry covers that of another', () => {
+  const lists = { a: ['worker'], b: ['worker@2027-01-08'], c: ['worker@2027-01-08T12:00Z'] };
+  const members = Object.entries(lists).map(([id, revoked]) => ({ id, status: { callers: { revoked } } }));
+  expect(differingLists(members).map(({ message }) => message)).toEqual([
+    'b still accepts callers that other members have revoked: worker.',
+    'c still accepts callers that other members have revoked: worker, worker@2027-01-08.',
+  ]);
 });
 
 it('the log names the caller of a command, and a restore revives no revoked credential', async () => {

@@ -1,3 +1,4 @@
+import { Revocations } from '../../../../src/transport/revocations.ts';
 import type { MemberView } from '../cluster-view.ts';
 
 interface CallerFinding {
@@ -26,11 +27,11 @@ export function unreadLists(members: readonly MemberView[]): CallerFinding[] {
 /** These are notes, because the lists differ in the middle of every restart that changes KONTIKI_REVOKED. */
 export function differingLists(members: readonly MemberView[]): CallerFinding[] {
   const lists = members.flatMap(({ id, status }) =>
-    status?.callers === undefined ? [] : { id, own: new Set(status.callers.revoked) },
+    status?.callers === undefined ? [] : { id, own: new Revocations(status.callers.revoked) },
   );
-  const all = new Set(lists.flatMap(({ own }) => [...own]));
+  const all = new Set(lists.flatMap(({ own }) => own.entries));
   return lists.flatMap(({ id, own }) => {
-    const lacking = [...all.difference(own)];
+    const lacking = [...all].filter((entry) => !own.covers(entry));
     if (lacking.length === 0) return [];
     const message = `${id} still accepts callers that other members have revoked: ${shortList(lacking)}.`;
     return {
