@@ -134,3 +134,10 @@ it.each([['worker@2027-01-08T12:00'], ['worker@yesterday'], ['worker@'], [7]])(
       'revoked: entry 1 is neither',
     ),
 );
+
+it('a list of revoked callers is refused beside certificates, which it would not revoke, unless it is empty', async () => {
+  const options = { listen: '127.0.0.1:0', tls: decodeCredential(await credential('a', ['call:*'])) };
+  for (const revoked of [['client'], () => []])
+    expect(() => tcpTransport({ ...options, revoked })).toThrow('cannot revoke a certificate');
+  expect(tcpTransport({ ...options, revoked: [] })).toHaveProperty('address');
+});

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { utf8Text } from '../../platform/bytes/utf8-text.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
-import { Revocations } from '../../transport/revocations.ts';
+import { Revocations, type Revoked } from '../../transport/revocations.ts';
 import { existingPath } from './paths.ts';
 import { cleanValue, type SettingsReader } from './reader.ts';
 
@@ -34,8 +34,8 @@ export function findRevoked(
 }
 
 /** Returns the option `revoked` of the member's transport. */
-export function revokedOption({ entries, file }: RevokedSetting): () => readonly string[] {
-  return () => (file === null ? entries : [...entries, ...entriesInFile(file)]);
+export function revokedOption({ entries, file }: RevokedSetting): Revoked {
+  return file === null ? entries : () => [...entries, ...entriesInFile(file)];
 }
 
 /** Commas and white space separate the entries, and `#` begins a comment. */
