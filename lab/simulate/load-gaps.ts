@@ -64,7 +64,8 @@ export class LoadGaps {
   async judge(seed: number): Promise<string[]> {
     const open = this.#open;
     const gaps = open.length === 0 ? [] : await this.#confirm(open, seed);
-    if (gaps.length > 0) throw undecidedFor('simulate', gaps, seed);
+    if (gaps.length > 0)
+      throw undecidedFor('simulate', gaps, seed, generatorsOf(this.#options)?.origins.advice);
     return open.map(
       ({ message }) => `${message}: let the script last longer, so that its load makes more calls`,
     );

@@ -6,6 +6,7 @@ import { type Definition, planOfDefinition } from '../../src/definition/define.t
 import { type Plan, whyNoReplay } from '../../src/definition/plan.ts';
 import { formatValue, isOptions } from '../../src/raft/option-validation.ts';
 import { CallGenerators } from './calls/call-generators.ts';
+import { DrawnOrigins, type OriginOptions, originProblems } from './calls/drawn-origins.ts';
 import { internalsOf, type UntypedStateMachine } from './instance/untyped-machine.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from './options.ts';
 
@@ -22,6 +23,7 @@ export function withoutDefinition(given: object, { needsCommands = true } = {}):
   const options: Readonly<Record<string, unknown>> = Object(given);
   const plan = planOfDefinition(options.stateMachine);
   if (plan === undefined) return given as AnyOptions;
+  const { callers, users, ...others } = options;
   const { stateMachine, previous, commands, queries, invariant } = options;
   const deployed = planOfDefinition(previous);
   const problems = [
@@ -31,17 +33,19 @@ export function withoutDefinition(given: object, { needsCommands = true } = {}):
     ...(queries === undefined ? [] : generatorProblems('queries', queries, [...plan.queries.keys()])),
     ...(previous === undefined || deployed ? [] : ['previous: expected a definition']),
     ...(deployed === undefined ? [] : modeProblems(plan, deployed)),
+    ...originProblems(options),
     ...['model', 'codec', 'state']
       .filter((name) => options[name] !== undefined)
       .map((name) => `${name}: does not apply to a definition`),
   ];
   if (problems.length > 0) throw new InvalidOptions(problems);
-  const generators = new CallGenerators(plan, deployed);
+  const origins = new DrawnOrigins({ callers, users } as OriginOptions);
+  const generators = new CallGenerators(plan, deployed, origins);
   return {
-    ...options,
+    ...others,
     [generatorsKey]: generators,
-    stateMachine: (stateMachine as Definition).create,
-    previous: (previous as Definition | undefined)?.create,
+    stateMachine: origins.watching(stateMachine as Definition, plan),
+    previous: deployed && origins.watching(previous as Definition, deployed),
     commands: commands === undefined ? undefined : generators.callsOf('commands', commands as object),
     queries: queries === undefined ? undefined : generators.callsOf('queries', queries as object),
     invariant:

@@ -16,11 +16,17 @@ export function gapAdvice(names: readonly string[]): string {
   return `If that is intended, add the option gaps: [${list}]`;
 }
 
-export function undecidedFor(test: string, gaps: readonly Gap[], seed: number): TestUndecided {
+export function undecidedFor(
+  test: string,
+  gaps: readonly Gap[],
+  seed: number,
+  advice: readonly string[] = [],
+): TestUndecided {
   return new TestUndecided(
     [
       `${test} is undecided with seed ${seed}, because it has not tested every handler:`,
       ...gaps.map(({ message }) => `  ${message}`),
+      ...advice,
       gapAdvice(gaps.map(({ name }) => name)),
     ].join('\n'),
   );

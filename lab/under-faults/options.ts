@@ -120,6 +120,10 @@ export interface DefinitionUnderFaultsOptions<Of extends Definition>
   readonly commands: Generators<TypesOf<Of>['commands'], TypesOf<Of>['db']>;
   /** Like `commands`, for the queries. */
   readonly queries?: Generators<TypesOf<Of>['queries'], TypesOf<Of>['db']>;
+  /** The values that handlers get as `meta.caller`. Each call draws one. Default: `[null, 'web', 'worker']`. */
+  readonly callers?: readonly (string | null)[];
+  /** The values that handlers get as `meta.user`. Each call draws one. Default: `[null, 'ann', 'bob']`. */
+  readonly users?: readonly (string | null)[];
   /**
    * A condition that must hold after every command and timer, under the latest version. Returning false or throwing fails the
    * test. `before` has the tables as they were before that step, or equals `db` if there was none, as after a migration.

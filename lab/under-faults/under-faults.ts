@@ -270,7 +270,8 @@ class Trials {
       () => hasTime() && this.#gaps().some(({ isByChance }) => isByChance),
     );
     const gaps = this.#gaps();
-    if (gaps.length > 0) throw undecidedFor('underFaults', gaps, this.#seed);
+    if (gaps.length > 0)
+      throw undecidedFor('underFaults', gaps, this.#seed, generatorsOf(this.#options)?.origins.advice);
   }
 
   /** If the shrunk cluster passes, the whole one runs too, because a partial fix may leave it failing. */

@@ -1,18 +1,28 @@
 import * as fc from 'fast-check';
 import { CommandRefused, InvalidOptions } from '../../../src/common/errors.ts';
 import { callOf } from '../../../src/definition/call-sender.ts';
-import { type CallFormat, FORMAT, ORIGINAL_FORMAT } from '../../../src/definition/envelope.ts';
+import {
+  type CallFormat,
+  type Envelope,
+  FORMAT,
+  ORIGINAL_FORMAT,
+  originOf,
+  withOrigin,
+} from '../../../src/definition/envelope.ts';
+import { NO_ORIGIN, type Origin } from '../../../src/definition/origin.ts';
 import type { Plan } from '../../../src/definition/plan.ts';
 import type { Gap } from '../gaps.ts';
-import { print, printedAsCall } from '../instance/print.ts';
+import { print, printedAsCall, printingOriginIf } from '../instance/print.ts';
 import { SKIPPED_IN_ROW_MAX } from '../proposable-commands.ts';
 import { type CallSource, DeferredCall, markAsOld } from './drawn-call.ts';
 import { NotedInputs, noteDrawnInput } from './drawn-inputs.ts';
+import { type DrawnOrigins, WITHOUT_ORIGIN } from './drawn-origins.ts';
 
 type Section = 'commands' | 'queries';
 
 /** Turns the arbitraries for a definition's inputs into arbitraries of calls, and knows which handlers got no call. */
 export class CallGenerators {
+  readonly origins: DrawnOrigins;
   readonly #plan: Plan;
   readonly #deployed: Plan | undefined;
   readonly #generated = new Set<string>();
@@ -20,7 +30,8 @@ export class CallGenerators {
   readonly #skips = new Map<string, string | null>();
 
   /** @param deployed - The definition whose schemas half of the callers use. */
-  constructor(plan: Plan, deployed: Plan | undefined) {
+  constructor(plan: Plan, deployed: Plan | undefined, origins: DrawnOrigins) {
+    this.origins = origins;
     this.#plan = plan;
     this.#deployed = deployed;
   }
@@ -68,35 +79,37 @@ export class CallGenerators {
     };
     const plans = deployed?.[section].has(name) ? [plan, deployed] : [plan];
     const leadersConvert = [plan, deployed ?? plan].every(({ replicate }) => replicate === 'writes');
-    const callFor = (given: unknown, isOldCaller: boolean): unknown => {
-      const [current, previous] = plans.map((one) => callOrRefusal(one, name, given, FORMAT));
+    const { isChosen, isRead } = this.origins;
+    const callFor = (given: unknown, origin: Origin, isOldCaller: boolean): unknown => {
+      const signed = (call: unknown): unknown => printingOriginIf(isRead, printedAsCall(from(origin, call)));
+      const callOn = (one: Plan, format: CallFormat): unknown =>
+        callOrRefusal(one, name, given, format, signed);
+      const [current, previous] = plans.map((one) => callOn(one, FORMAT));
       const isAwaited = current instanceof Promise || previous instanceof Promise;
       // An instance without a node cannot await an asynchronous schema, so the call then carries that schema's output.
       if (leadersConvert && !isAwaited)
-        return callOrRefusal(
-          current instanceof CommandRefused ? (plans[1] ?? plan) : plan,
-          name,
-          given,
-          ORIGINAL_FORMAT,
-        );
+        return callOn(current instanceof CommandRefused ? (plans[1] ?? plan) : plan, ORIGINAL_FORMAT);
       return previous === undefined ? current : eitherCall(current, previous, isOldCaller);
     };
-    const draw = (input: unknown): unknown => drawnCall(source, input, (given) => callFor(given, false));
-    const drawMixed = ([input, isOldCaller]: [unknown, boolean]): unknown =>
-      drawnCall(source, input, (given) => callFor(given, isOldCaller));
+    const draw = ([input, origin, isOldCaller = false]: [unknown, Origin, boolean?]): unknown => {
+      const call = madeOrDeferred(source, input, (given) => callFor(given, origin, isOldCaller));
+      noteDrawnInput(call as object, name, input, isChosen ? [origin] : []);
+      return call;
+    };
     if (section === 'commands') this.#generated.add(name);
+    const origins = section === 'queries' || leadersConvert ? this.origins : WITHOUT_ORIGIN;
     const calls =
       plans.length > 1
-        ? fc.tuple(inputs, fc.boolean()).map(drawMixed, (call) => [inputOf(call, name), true])
-        : inputs.map(draw, (call) => inputOf(call, name));
+        ? fc.tuple(inputs, origins, fc.boolean()).map(draw, (call) => [...partsOf(call, name), true])
+        : fc.tuple(inputs, origins).map(draw, (call) => partsOf(call, name));
     return withoutRefusals(calls, source);
   }
 }
 
-function drawnCall(source: CallSource, input: unknown, callFor: (input: unknown) => unknown): unknown {
-  const call = madeOrDeferred(source, input, callFor);
-  noteDrawnInput(call as object, source.name, input);
-  return call;
+function from(origin: Origin, call: unknown): unknown {
+  return origin.caller === undefined && origin.user === undefined
+    ? call
+    : withOrigin(call as Envelope, origin);
 }
 
 function madeOrDeferred(source: CallSource, input: unknown, callFor: (input: unknown) => unknown): unknown {
@@ -112,9 +125,9 @@ function madeOrDeferred(source: CallSource, input: unknown, callFor: (input: unk
 }
 
 /** Lets fast-check also shrink a call that it has not generated in the same search. */
-function inputOf(call: unknown, name: string): unknown {
-  if (Array.isArray(call) && call[1] === name) return call[2];
-  if (call instanceof DeferredCall && call.source.name === name) return call.input;
+function partsOf(call: unknown, name: string): [input: unknown, origin: Origin] {
+  if (Array.isArray(call) && call[1] === name) return [call[2], originOf(call as unknown as Envelope)];
+  if (call instanceof DeferredCall && call.source.name === name) return [call.input, NO_ORIGIN];
   throw new Error('the call is of another handler');
 }
 
@@ -142,10 +155,16 @@ function eitherCall(current: unknown, previous: unknown, isOldCaller: boolean): 
   return printedAsCall(previous, ' from a caller with the previous schema');
 }
 
-function callOrRefusal(plan: Plan, name: string, input: unknown, format: CallFormat): unknown {
+function callOrRefusal(
+  plan: Plan,
+  name: string,
+  input: unknown,
+  format: CallFormat,
+  finish: (call: unknown) => unknown,
+): unknown {
   try {
     const call: unknown = callOf(plan, name, input, undefined, format).envelope;
-    return call instanceof Promise ? call.then(printedAsCall, onlyRefusal) : printedAsCall(call);
+    return call instanceof Promise ? call.then(finish, onlyRefusal) : finish(call);
   } catch (error) {
     return onlyRefusal(error);
   }

@@ -5,7 +5,7 @@ import type { Database } from '../../../src/definition/tables/database.ts';
 import { digestOf } from '../../../src/definition/tables/snapshot.ts';
 import { atSiteOf } from '../../sandbox/call-site.ts';
 import { atDate } from '../instance/handler-date.ts';
-import { printedAs, printedAsCall } from '../instance/print.ts';
+import { copyCall, printedAs } from '../instance/print.ts';
 import { PENDING, settledWithin } from '../instance/settle.ts';
 import { internalsOf, type UntypedStateMachine } from '../instance/untyped-machine.ts';
 
@@ -140,7 +140,7 @@ export function resolveCall(drawn: unknown, situation: Situation): unknown {
 /** Returns a copy of an envelope that `resolveCall` does not resolve again. */
 export function asResolved(call: unknown): unknown {
   if (!origins.has(call as object)) return call;
-  const copy = printedAsCall([...(call as unknown[])]);
+  const copy = copyCall(call as unknown[]);
   if (currentForms.has(call as object)) currentForms.set(copy, currentForms.get(call as object));
   return copy;
 }

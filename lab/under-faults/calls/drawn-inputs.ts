@@ -6,16 +6,17 @@ const inputsOfCalls = new WeakMap<object, unknown>();
 /** The context in which fast-check has generated each function. */
 const contexts = new WeakMap<object, unknown>();
 
-export function noteDrawnInput(call: object, name: string, input: unknown): void {
-  inputsOfCalls.set(call, [name, input]);
+/** @param others - The further drawn values that depend on the options. */
+export function noteDrawnInput(call: object, name: string, input: unknown, others: readonly unknown[]): void {
+  inputsOfCalls.set(call, [name, input, ...others]);
 }
 
 /** Returns the drawn values of a command or query. Those of a hand-written state machine are returned as they are. */
 export function drawnValuesOf(call: unknown): unknown {
-  const noted = inputsOfCalls.get(call as object) as [string, unknown] | undefined;
+  const noted = inputsOfCalls.get(call as object) as [string, ...unknown[]] | undefined;
   if (noted === undefined) return call;
-  const [name, input] = noted;
-  return [name, valuesBehind(input, contexts.get(input as object))];
+  const [name, input, ...others] = noted;
+  return [name, valuesBehind(input, contexts.get(input as object)), ...others];
 }
 
 /** Generates and shrinks exactly as another arbitrary does, and notes the context of each function that it yields. */

@@ -4,18 +4,26 @@ import { atSiteOf } from '../../sandbox/call-site.ts';
 import type { Outcome } from '../cluster/calls.ts';
 import type { Fault } from '../fault.ts';
 import { type Gap, gapAdvice } from '../gaps.ts';
-import { describeQuery, printBriefly, printedAsCall } from '../instance/print.ts';
+import { describeQuery, printBriefly } from '../instance/print.ts';
+
+interface QuerySubject {
+  readonly isDefined: boolean;
+  readonly gaps: readonly string[];
+  readonly asCall: (query: unknown) => unknown;
+}
 
 /** Judges the errors of queries. Every instance throws the same ones, so no comparison notices them. */
 export class QueryErrors {
   /** Set if a cluster's fault must not end its run at once. It then gets that fault. */
   defer: ((fault: Fault) => void) | null = null;
   readonly #isDefined: boolean;
+  readonly #asCall: QuerySubject['asCall'];
   readonly #gaps: readonly string[];
   /** For each query, its last error, or null once it has answered. */
   readonly #errors = new Map<string, string | null>();
 
-  constructor({ isDefined, gaps }: { readonly isDefined: boolean; readonly gaps: readonly string[] }) {
+  constructor({ isDefined, gaps, asCall }: QuerySubject) {
+    this.#asCall = asCall;
     this.#gaps = gaps;
     this.#isDefined = isDefined;
   }
@@ -35,7 +43,7 @@ export class QueryErrors {
     if (error === undefined || asRefusal(error) !== null) return null;
     const { name = 'Error' } = Object(error);
     if (this.#gaps.includes(name)) return null;
-    const call = this.#isDefined ? `the query ${printBriefly(printedAsCall(query))}` : describeQuery(query);
+    const call = this.#isDefined ? `the query ${printBriefly(this.#asCall(query))}` : describeQuery(query);
     return {
       kind: 'throws',
       rule: 'A query answers, or refuses its input with CommandRefused.',

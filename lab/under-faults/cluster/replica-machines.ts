@@ -12,7 +12,7 @@ import type { Simulation } from '../../world/simulated/engine/simulation.ts';
 import type { Chance } from '../committed.ts';
 import { type Fault, failWaiting } from '../fault.ts';
 import { type OnDate, watchedStamp } from '../instance/handler-date.ts';
-import { printBriefly, printedAsCall } from '../instance/print.ts';
+import { printBriefly } from '../instance/print.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { internalsOf } from '../instance/untyped-machine.ts';
 import { handlerEnvironment } from '../writes/handler-environment.ts';
@@ -99,7 +99,7 @@ export class ReplicaMachines {
       },
       ask: (query, call) => this.#ask(caller, environment, query, () => this.#judged(query, code, call)),
       onThrown: ({ operation, command }, error) => {
-        const shown = printBriefly(this.#subject.isDefined ? printedAsCall(command) : command);
+        const shown = printBriefly(this.#subject.asCall(command));
         const message = `apply(${shown}) threw ${String(error)}${atSiteOf(error)}`;
         this.#onFailed({ kind: 'throws', message }, { operation });
       },

@@ -57,8 +57,9 @@ export function printBriefly(value: unknown): string {
   return text.length <= BRIEF_LENGTH ? text : `${text.slice(0, BRIEF_LENGTH)}…`;
 }
 
-function describeOrigin(call: unknown): string {
-  const { caller, user } = isEnvelope(call) ? originOf(call) : NO_ORIGIN;
+function describeOrigin(call: object): string {
+  const isShown = originConditions.get(call)?.() ?? true;
+  const { caller, user } = isShown && isEnvelope(call) ? originOf(call) : NO_ORIGIN;
   const byCaller = caller === undefined ? '' : ` by the caller ${printBriefly(caller)}`;
   return user === undefined ? byCaller : `${byCaller} for the user ${printBriefly(user)}`;
 }
@@ -69,12 +70,24 @@ export function printedAsCall<Call>(call: Call, suffix = ''): Call {
   return call;
 }
 
+/** Makes `printBriefly` show the caller and the user of a call only while `isShown` holds. Default: it shows them. */
+export function printingOriginIf<Call>(isShown: (() => boolean) | undefined, call: Call): Call {
+  if (isShown !== undefined && Array.isArray(call)) originConditions.set(call, isShown);
+  return call;
+}
+
+/** Returns a shallow copy of a call of a definition, which shows its origin just when the original does. */
+export function copyCall(call: readonly unknown[]): unknown[] {
+  return printingOriginIf(originConditions.get(call), printedAsCall([...call]));
+}
+
 /** Makes `printBriefly` show `shown` in the place of `value`. */
 export function printedAs(value: object, shown: unknown): void {
   standIns.set(value, shown);
 }
 
 const standIns = new WeakMap<object, unknown>();
+const originConditions = new WeakMap<object, () => boolean>();
 const calls = new WeakMap<object, string>();
 
 const BRIEF_LENGTH = 300;

@@ -13,6 +13,7 @@ import { AnswerTexts } from '../calls/answer-texts.ts';
 import type { QueryErrors } from '../calls/query-errors.ts';
 import { type Outcome, textOf } from '../cluster/calls.ts';
 import type { Committed } from '../committed.ts';
+import { generatorsOf } from '../definition.ts';
 import { Directories } from '../disk/directories.ts';
 import type { DirectoryImage } from '../disk/directory-image.ts';
 import { FaultFound } from '../fault.ts';
@@ -24,7 +25,7 @@ import { CreatedMachine } from './created-machine.ts';
 import { ExternalState } from './external-state.ts';
 import { atDate, type DatedMachine, describeInvariantDate } from './handler-date.ts';
 import { PreviousTables } from './previous-tables.ts';
-import { print, printedAsCall, printField } from './print.ts';
+import { print, printedAsCall, printField, printingOriginIf } from './print.ts';
 import { settled } from './settle.ts';
 import { SimulatedSchemas } from './simulated-schemas.ts';
 import { failUnreadable, type UnreadableResult } from './unreadable-result.ts';
@@ -285,9 +286,18 @@ export class Subject {
 
   /** Decodes a command from a copy of its bytes, so that the state machine cannot change the original. */
   decode(bytes: Uint8Array): unknown {
-    const command = this.codec.decode(Buffer.from(bytes));
-    return this.isDefined ? printedAsCall(command) : command;
+    return this.asCall(this.codec.decode(Buffer.from(bytes)));
   }
+
+  /** Makes a failure show a copy of a command or query as it shows the original. */
+  readonly asCall = (value: unknown): unknown => {
+    if (!this.isDefined) return value;
+    const isDrawn = (this.#options.commands ?? this.#options.queries) !== undefined;
+    return printingOriginIf(
+      isDrawn ? generatorsOf(this.#options)?.origins.isRead : undefined,
+      printedAsCall(value),
+    );
+  };
 
   textOf(answer: unknown): string {
     return this.isDefined ? this.#answerTexts.of(answer) : textOf(answer);
