@@ -106,10 +106,8 @@ export class CallGenerators {
   }
 }
 
-function from(origin: Origin, call: unknown): unknown {
-  return origin.caller === undefined && origin.user === undefined
-    ? call
-    : withOrigin(call as Envelope, origin);
+function from({ caller, user }: Origin, call: unknown): unknown {
+  return caller === undefined && user === undefined ? call : withOrigin(call as Envelope, caller, user);
 }
 
 function madeOrDeferred(source: CallSource, input: unknown, callFor: (input: unknown) => unknown): unknown {
