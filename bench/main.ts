@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { BREADTH_CASES, benchBreadth } from './breadth.ts';
 import { benchBusyApp } from './busy-app.ts';
+import { benchCredentials } from './credentials.ts';
 import { OPERATIONS, type Operation } from './distance/workload.ts';
 import { benchDistance } from './distance.ts';
 import { benchFidelity } from './fidelity.ts';
@@ -34,6 +35,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   'tables-apart': (roundTripMs = 2) =>
     benchTables(scratch, roundTripMs, flags.load ?? TABLE_LOADS, flags.other, 5),
   ladder: (trials = 5) => benchLadder(scratch, flags.other, trials),
+  credentials: (rounds = 240) => benchCredentials(scratch, rounds),
   distance: async (roundTripMs) => {
     for (const each of roundTripMs === undefined ? [2, 20] : [roundTripMs])
       await benchDistance(scratch, each, (flags.load ?? OPERATIONS) as Operation[], flags);
