@@ -1,4 +1,4 @@
-// Who has made a call. A call with an origin has `{ format, caller, user }` in the place of its format (envelope.ts), so that its
+// The origin of a call says who has made it. A call with an origin has `{ format, caller, user }` in the place of its format (envelope.ts), so that its
 // other fields keep their positions. Replicas that replay commands refuse such a command, and those of 0.12.0 any such call.
 import { sha256Of } from '../platform/bytes/digest.ts';
 

@@ -3,7 +3,7 @@
 
 export type GrantKind = 'call' | 'read' | 'write' | 'lock' | 'job' | 'user' | 'sql' | 'admin';
 
-/** What the cluster's secret has signed about the holder of a credential. The dates are in milliseconds since the epoch. */
+/** The holder of a credential, as the cluster's secret has signed it. The dates are in milliseconds since the epoch. */
 export interface NamedCaller {
   readonly name: string;
   readonly grants: readonly string[];

@@ -259,7 +259,7 @@ export type HandshakeRefusal =
   | 'not-served';
 
 /** The message and connection statistics of a transport endpoint, counted since it was opened. */
-/** What one member knows of the holders of credentials. */
+/** One member's view of the holders of credentials. */
 export interface CallerStatus {
   /** The names of the callers that are connected to it, sorted. */
   readonly connected: readonly string[];

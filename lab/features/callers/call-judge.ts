@@ -27,7 +27,7 @@ export class CallJudge {
     hasExamined: false,
   };
   readonly #run: SimulatedRun;
-  /** What an allowed call has tried to add, what an answered one has added, and what an allowed one has tried to remove. */
+  /** The items that allowed calls have tried to add, that answered ones have added, and that allowed ones have tried to remove. */
   readonly #permitted = new Set<string>();
   readonly #added = new Set<string>();
   readonly #removable = new Set<string>();

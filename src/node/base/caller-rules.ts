@@ -5,7 +5,7 @@ import { type GrantKind, lacksGrant, type NamedCaller, patternsOf } from '../../
 export type KeyedEvent = EncodedEvent & { readonly keys: readonly string[] };
 
 /**
- * What one named caller may ask of a state machine. A method gets a decoded value of any shape, and returns the value to run in
+ * Decides which requests one named caller may make of a state machine. A method gets a decoded value of any shape, and returns the value to run in
  * its place. Any error refuses the request. The value to run may not depend on the replica's state, because a session recognizes a
  * retry through another member by its content.
  */

@@ -34,7 +34,7 @@ export interface DiallingClient {
    * integer from 0 to 1000.
    */
   readonly breaksPerMille: number;
-  /** What the client's credential would prove to a replica. Default: the client has all rights. */
+  /** The name and the grants that the client's credential would prove to a replica. Default: the client has all rights. */
   readonly caller?: NamedCaller | undefined;
 }
 

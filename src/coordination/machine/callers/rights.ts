@@ -46,7 +46,7 @@ export interface Rights {
   readonly write: Names;
   /** The locks and elections that the caller may take part in. */
   readonly lock: Names;
-  /** Those whose holders it may see. */
+  /** The locks and elections whose holders the caller may see. */
   readonly observe: Names;
   /** Whether it may change the settings and the counters of the store, and inspect and revoke any lease. */
   readonly isAdmin: boolean;
