@@ -49,8 +49,9 @@ timeline:
 expect: {recovery-within: 60s, storage-reopened: true}`,
         'server.mjs': `${NODE_PARTS}
           import { createServer } from 'node:http';
+          import { hooks } from 'kontiki';
           const host = await RaftHost.open(parts);
-          await host.open('Orders', { stateMachine: { ...stateMachine, digest: () => 'same' }, bootstrap: { members } });
+          await host.open('Orders', { stateMachine: { ...stateMachine, [hooks]: { digest: () => 'same' } }, bootstrap: { members } });
           if (parts.id === 'n2') {
             const bootstrap = { members: members.slice(1, 2) };
             for (const group of ['local', 'removed']) await host.open(group, { stateMachine: { ...stateMachine }, bootstrap });
