@@ -165,7 +165,7 @@ function isTooLarge(error: unknown): error is Error {
   return (
     isInstance(error, ReadFailed) &&
     error.reason === 'too-large' &&
-    /^the query (has|weighs) /.test(error.message)
+    error.message.startsWith('the query weighs ')
   );
 }
 

@@ -1,4 +1,4 @@
-import { cell, defineStateMachine } from 'kontiki';
+import { cell, defineStateMachine, ReadFailed } from 'kontiki';
 import { connect } from 'kontiki/client';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
@@ -168,6 +168,24 @@ it('a repeated command leaves no input in the log, and is still told from anothe
   });
 });
 
+it("a query whose input is too large is sent again with its schema's output, but not one whose answer is", async () => {
+  const definition = bank(z.object({ name: z.string() }));
+  const echo = async (message: string) => {
+    const inputs = [];
+    const read = async ([, , input]) => {
+      if (inputs.push(input) === 1) throw new ReadFailed(message, { reason: 'too-large' });
+      return [1, null];
+    };
+    await definition
+      .bind({ propose() {}, read })
+      .echo({ name: 'Ada', photo: 'large' })
+      .catch(() => {});
+    return inputs.slice(1);
+  };
+  expect(await echo('the query weighs 9 MiB')).toEqual([{ name: 'Ada' }]);
+  expect(await echo('the answer weighs at least 9 MiB')).toEqual([]);
+});
+
 describe.each(kinds)('an input that cannot travel, with a schema that is %s', (_, kind) => {
   class Request {
     name = 'Ada';
@@ -188,9 +206,6 @@ describe.each(kinds)('an input that cannot travel, with a schema that is %s', (_
           expect((await watch.next()).value[0]).toEqual({ name: 'Ada' });
         }
         expect(await calls.add(tooLarge())).toEqual({ name: 'Ada' });
-        expect((await calls.echo({ name: 'Ada', photo: new Uint8Array(65 * 2 ** 20) }))[0]).toEqual({
-          name: 'Ada',
-        });
       }
       expect(await definition.bind(client).amounts()).toHaveLength(4);
       await client.close();
