@@ -7,6 +7,7 @@ import { RunRecording } from '../../../lab/report/page/run-recording.ts';
 import { readRequestMutants } from '../../../lab/zoo/mutants/consensus/read-requests.ts';
 import { placementMutants } from '../../../lab/zoo/mutants/runtime/placement.ts';
 import { progressMutants } from '../../../lab/zoo/mutants/runtime/progress.ts';
+import { callerMutants } from '../../../lab/zoo/mutants/services/callers.ts';
 import { deployMutants } from '../../../lab/zoo/mutants/services/deploys.ts';
 import { guidePathMutants } from '../../../lab/zoo/mutants/services/guide-path.ts';
 import { serviceMutants } from '../../../lab/zoo/mutants/services/service.ts';
@@ -329,6 +330,8 @@ it('every deliberate bug (mutant) that `kontiki zoo` skips by default has a test
   tested.push(...deployMutants.map(({ name }) => name));
   // guide-path.long.test.ts detects all of these.
   tested.push(...guidePathMutants.map(({ name }) => name));
+  // callers.long.test.ts detects all of these.
+  tested.push(...callerMutants.map(({ name }) => name));
   expect([...tested, reportMutant, ...inCampaign]).toEqual(expect.arrayContaining(skipped));
 });
 
