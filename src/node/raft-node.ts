@@ -346,6 +346,7 @@ export class RaftNode<Command, Result, Query, Answer>
    * immediately if the latest snapshot already covers every applied entry. Resolves with null if no entry has
    * been applied, or if the state machine has no `snapshot` method.
    *
+   * @throws The disk's error if it has no room for the snapshot. The replica keeps running.
    * @throws Closed, or any error that the state machine's snapshot iterator threw.
    */
   async snapshot(): Promise<SnapshotMeta | null> {
@@ -374,7 +375,7 @@ export class RaftNode<Command, Result, Query, Answer>
    * restore` refuses it.
    *
    * @throws BackupFailed if the state machine has no `snapshot` method, no entry has been applied yet, or the
-   *   snapshot cannot be read.
+   *   snapshot has no room or cannot be read.
    * @throws Closed, or any error that the state machine's snapshot iterator threw.
    */
   backup(): AsyncGenerator<Uint8Array> {

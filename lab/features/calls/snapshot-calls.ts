@@ -10,6 +10,7 @@ import {
   decodeBackupHead,
   decodeBackupPrefix,
 } from '../../../src/storage/backup-format.ts';
+import { isDiskFull } from '../../../src/storage/disk/refusals.ts';
 import { decodeKvSnapshot } from '../../workload/kv-snapshot.ts';
 import type { KvNode } from '../../world/simulated/checked-group.ts';
 import { decodeLevelKvSnapshot } from '../persistence/level-kv.ts';
@@ -20,7 +21,12 @@ export async function snapshot(caller: Caller): Promise<void> {
   const replica = caller.anyMember();
   await caller.call(replica, { name: 'snapshot()', errors: [Closed] }, async (node) => {
     const before = node.status();
-    const index = (await node.snapshot())?.index ?? 0;
+    const taken = await node.snapshot().catch((error: unknown) => {
+      if (isDiskFull(error)) return 'no room' as const;
+      throw error;
+    });
+    if (taken === 'no room') return;
+    const index = taken?.index ?? 0;
     const after = node.status();
     // Reopening a damaged storage can take the state machine back to an older snapshot.
     if (before.state !== 'running' || after.state !== 'running' || after.boot !== before.boot) return;

@@ -6,6 +6,7 @@ import type { ClusterId, GroupId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { encodeBackupHead, encodeBackupTrailer } from '../../storage/backup-format.ts';
 import type { SnapshotStorage } from '../../storage/contract.ts';
+import { isDiskFull } from '../../storage/disk/refusals.ts';
 import { SnapshotMismatch } from '../../storage/errors.ts';
 import type { Boot } from '../base/boot.ts';
 
@@ -107,9 +108,14 @@ export async function pinSnapshot(
 
 /**
  * Rethrows the failure, wrapping it if it is not an Error. A stream would treat a thrown undefined or null as
- * a successful end.
+ * a successful end. A lack of room is wrapped too, because it has not failed the storage.
  */
 function rethrowAsError(cause: unknown): never {
+  if (isDiskFull(cause))
+    throw new BackupFailed(`the disk has no room for the snapshot of a backup: ${messageOf(cause)}`, {
+      reason: 'snapshot-failed',
+      cause,
+    });
   if (isError(cause)) throw cause;
   throw new BackupFailed(`the state machine could not take a snapshot: it failed with ${messageOf(cause)}`, {
     reason: 'snapshot-failed',

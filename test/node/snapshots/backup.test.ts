@@ -191,6 +191,27 @@ describe('a backup that cannot be taken', () => {
     await expect(refused).rejects.toThrow('no snapshot()');
   });
 
+  it('fails with BackupFailed while the disk has no room for its snapshot, and succeeds afterwards', async () => {
+    let full = true;
+    const noRoom = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+    const disk = memoryStorage();
+    const storage: Storage = {
+      open: async (request) =>
+        wrapInstance(await disk.open(request), {
+          snapshots: (snapshots) => ({
+            write: (...snapshot) => (full ? Promise.reject(noRoom) : snapshots.write(...snapshot)),
+          }),
+        }),
+    };
+    const node = await nodes.openAlone({ storage, stateMachine: new Big(100) });
+    await node.propose(1);
+    const refused = readBackup(node);
+    await expect(refused).rejects.toThrow(BackupFailed);
+    await expect(refused).rejects.toMatchObject({ reason: 'snapshot-failed', cause: { code: 'ENOSPC' } });
+    full = false;
+    expect((await readBackup(node)).length).toBeGreaterThan(100);
+  });
+
   it('is refused if the replica has not applied any entry', async () => {
     const members = ['n1', 'n2'].map((id) => ({ id, address: id }));
     const node = await nodes.open({ id: 'n1', bootstrap: { members } });
