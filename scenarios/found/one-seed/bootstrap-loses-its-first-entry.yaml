@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../../schema/scenario.schema.json
 #
 # The first write of a recreated group failed on a full disk, after its vote had been stored but before entry 1. The replica no longer
-# counted as empty, and never resumed the bootstrap. Seed 26 has that timing.
+# counted as empty, and never resumed the bootstrap. Seed 1 has that timing.
 name: bootstrap-loses-its-first-entry
 description: A bootstrap resumes although only the vote of its first write reached the disk.
 cluster:
@@ -74,7 +74,7 @@ timeline:
     burst: 5
     disk:
       on: one follower
-      full: 4KiB
+      full: 1KiB
   - at: 4383ms
     for: 306ms
     crash: all
