@@ -19,7 +19,7 @@ async function service(options = {}) {
   return { member, instance, endpoints: program.endpoints };
 }
 
-it('an instance with a credential uses its keys, locks, elections and jobs, and is told what else it lacks', async () => {
+it('an instance with a credential uses its keys, locks, elections and jobs, and each refusal names the missing grant', async () => {
   const { member, instance } = await service();
   const worker = await instance('worker', ['write:a/*', 'lock:a/*', 'job:nightly']);
   await using lease = await worker.leases.grant();

@@ -182,7 +182,7 @@ export function ledgerOptions({ min, max }: VersionRange, idempotencyMs: number)
         if (account === undefined) throw new CommandRefused('no such account', { id });
         return account;
       },
-      /** Its list or its answer may exceed a weight limit. */
+      /** The list that this query reads, or its answer, may exceed a weight limit. */
       ballast: (db: Readable, length: number) => Array<number>(length).fill(db.ballast.list().length),
       view: (db: Readable, name: ViewName) => VIEWS[name](db),
       largeView(db: Readable, name: ViewName) {

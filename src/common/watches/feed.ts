@@ -20,7 +20,7 @@ export interface FeedViewer extends Sleeper {
   fail(error: unknown): void;
 }
 
-/** What the feeds of one node or client share. */
+/** The parts that the feeds of one node or client share. */
 export interface FeedParts {
   readonly wakeups: Wakeups;
   readonly results: ResultPool;

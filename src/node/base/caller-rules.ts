@@ -17,7 +17,7 @@ export interface CallerRules {
   event?(stream: string, event: KeyedEvent): EncodedEvent;
 }
 
-/** Its message is worded to follow the caller's name. */
+/** A refusal for lack of a grant. The message is worded to follow the caller's name. */
 export class NotAllowed extends Error {}
 
 export function requireGrant(isGranted: boolean, kind: GrantKind, name: unknown): void {

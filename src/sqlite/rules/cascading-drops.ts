@@ -32,7 +32,7 @@ interface ChildKey extends Counts {
  */
 export class CascadingDrops {
   readonly #connection: DriverConnection;
-  /** It is null outside a trial. */
+  /** This list is null outside a trial. */
   #losses: ChildKey[] | null = null;
 
   constructor(connection: DriverConnection) {

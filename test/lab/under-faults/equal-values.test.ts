@@ -33,7 +33,7 @@ class Price {
   }
 }
 
-/** Its `toJSON` leaves out the public fields. */
+/** The `toJSON` of this class leaves out the public fields. */
 class Account {
   #id = 7;
   constructor(fields) {

@@ -13,7 +13,7 @@ export class SharedRun<Query> {
   digest: string | null = null;
   /** True unless `result` is the result on the applied state. */
   isStale = true;
-  /** Its number among all runs of the replica, from 1. A run with a higher number has read the same state or a later one. */
+  /** The replica numbers its runs from 1. A run with a higher number has read the same state or a later one. */
   number = 0;
   durationMs = 0;
   #reads: Reads | null = null;

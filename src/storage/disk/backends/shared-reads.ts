@@ -3,7 +3,7 @@ import type { BlockLocation } from './backend.ts';
 
 /** A block that a caller waits for. */
 interface Wanted extends BlockLocation {
-  /** It stays empty if the block cannot be read. */
+  /** The buffer stays empty if the block cannot be read. */
   bytes: Buffer;
 }
 
