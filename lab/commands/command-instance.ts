@@ -166,8 +166,8 @@ export class CommandInstance implements SubjectInstance {
     return this.#boot !== null || this.#diedAtMs >= atMs;
   }
 
-  jumpClock(byMs: number): void {
-    this.#clock.jump(byMs);
+  jumpClock(byMs: number, dateMs: number): void {
+    this.#clock.jump(byMs, dateMs);
   }
 
   failDisk(operation: DiskOperation, times: number): () => void {

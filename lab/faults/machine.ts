@@ -1,4 +1,5 @@
 import type { NodeId } from '../../src/raft/identity.ts';
+import { formatDuration } from '../../src/tooling/durations.ts';
 import type {
   DiskFaultSpec,
   Fault,
@@ -121,19 +122,22 @@ export function injectClockFault(
   on: readonly NodeId[],
   world: World,
 ): ActiveFault {
-  const { offsetMs, ratePerMille } = fault;
-  for (const id of on) world.machine(id).jumpClock(offsetMs);
+  const { offsetMs, dateMs = 0, ratePerMille } = fault;
+  for (const id of on) world.machine(id).jumpClock(offsetMs, dateMs);
   const restoreRate = healAll(
     ratePerMille === 1000 ? [] : on.map((id) => world.machine(id).setClockRate(ratePerMille)),
   );
   const parts = [
     offsetMs === 0 ? null : `${offsetMs > 0 ? 'forwards' : 'backwards'} by ${Math.abs(offsetMs)} ms`,
+    dateMs === 0
+      ? null
+      : `date ${dateMs > 0 ? 'forwards' : 'backwards'} by ${formatDuration(Math.abs(dateMs))}`,
     ratePerMille === 1000 ? null : `at ${ratePerMille / 1000} of true speed`,
   ].filter((part) => part !== null);
   return {
     what: `clock: ${on.join(', ')} ${parts.join(', ')}`,
     ...effective(() => {
-      for (const id of on) world.machine(id).jumpClock(-offsetMs);
+      for (const id of on) world.machine(id).jumpClock(-offsetMs, -dateMs);
       restoreRate();
     }),
   };

@@ -101,6 +101,9 @@ function shapeOf({ on, from, direction, shape }: PartitionSettings): PartitionSh
   };
 }
 
+/** Runs start in 2026, so a step back of this length still gives a date after 1970. */
+const DATE_STEP_MS_MAX = 20_000 * 86_400_000;
+
 const clock = section({
   on: selector,
   offset: offset()
@@ -108,17 +111,23 @@ const clock = section({
     .describe(
       'How far the wall clock and the monotonic clock jump. They jump back when the fault ends. The monotonic clock never goes back by more than 5 s at once.',
     ),
+  date: offset(DATE_STEP_MS_MAX)
+    .optional()
+    .describe(
+      'How far the wall clock alone jumps, as after a step by NTP or a boot with a dead battery: at most 20000d in either direction. It jumps back when the fault ends.',
+    ),
   rate: rate().optional().describe('The speed of the clocks relative to true time; 1.0 is accurate.'),
 })
   .refine(
-    (fault) => (fault.offset ?? 0) !== 0 || (fault.rate ?? 1000) !== 1000,
-    expecting('an offset other than 0ms or a rate other than 1.0'),
+    (fault) => (fault.offset ?? 0) !== 0 || (fault.date ?? 0) !== 0 || (fault.rate ?? 1000) !== 1000,
+    expecting('an offset or a date other than 0ms, or a rate other than 1.0'),
   )
   .transform(
     (fault): Fault => ({
       kind: 'clock',
       on: fault.on,
       offsetMs: fault.offset ?? 0,
+      ...(fault.date ? { dateMs: fault.date } : {}),
       ratePerMille: fault.rate ?? 1000,
     }),
   )

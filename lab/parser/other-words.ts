@@ -89,6 +89,7 @@ const OF_FAULTS: readonly Entry[] = [
     step('clock: {on: leader, offset: -10s}'),
     'clock skew clock-skew time-offset bump strobe shift',
   ],
+  ['`clock` with `date`', step('clock: {on: leader, date: -365d}'), 'ntp wall-clock time-travel'],
   ['`clock` with `rate`', step('clock: {on: leader, rate: 1.05}'), 'drift clock-drift'],
   ['`disk` with `latency`', step('disk: {on: leader, latency: 100ms}'), 'io io-delay io-latency slow-disk'],
   ['`disk` with `full`', step('disk: {on: leader, full: true}'), 'disk-full disk-fill fill'],

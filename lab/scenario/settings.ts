@@ -82,8 +82,8 @@ export function durationRange() {
   return quantity(durationRangeExpected, durationRangePattern, parseDurationRange);
 }
 
-export function offset() {
-  return quantity(offsetExpected, offsetPattern, parseOffset);
+export function offset(msMax?: number) {
+  return quantity(offsetExpected, offsetPattern, (text) => parseOffset(text, msMax));
 }
 
 export function percentage() {

@@ -5,9 +5,11 @@ export const durationExpected = 'a duration with its unit, such as 150ms, 1.5s, 
 export const durationRangeExpected = 'a duration such as 5ms, or a range such as 150ms..300ms';
 export const offsetExpected = 'a positive or negative duration, such as 600ms or -600ms';
 
+const DAY_MS = 86_400_000;
+
 /** The spellings of each unit and its length in milliseconds, in the order in which they can be combined. */
 const UNITS = [
-  ['d|days?', 86_400_000],
+  ['d|days?', DAY_MS],
   ['h|hrs?|hours?', 3_600_000],
   ['m|mins?|minutes?', 60_000],
   ['s|secs?|seconds?', 1000],
@@ -25,7 +27,7 @@ export const durationRangePattern = `^${duration}(?: *\\.\\. *${duration})?$`;
 export const offsetPattern = `^[+-]?${duration}$`;
 
 /** The longest duration that a scenario allows: one day. */
-const DURATION_MAX_MS = 24 * 60 * 60 * 1000;
+const DURATION_MAX_MS = DAY_MS;
 
 /**
  * Parses a duration such as `150ms`, `.5s`, `30 sec` or `1m30s` into an integer number of milliseconds, from 0 up
@@ -42,7 +44,8 @@ export function parseDuration(text: string, msMax = DURATION_MAX_MS): Parsed<num
     if (ms === null) return expected('a multiple of 1ms, the finest resolution of a scenario');
     totalMs += ms;
   }
-  return totalMs <= msMax ? parsed(totalMs) : expected(`a duration of at most ${msMax / 3_600_000}h`);
+  if (totalMs <= msMax) return parsed(totalMs);
+  return expected(`a duration of at most ${msMax > DAY_MS ? `${msMax / DAY_MS}d` : `${msMax / 3_600_000}h`}`);
 }
 
 /**
@@ -67,10 +70,10 @@ export function parseDurationRange(text: string): Parsed<{ readonly fromMs: numb
 }
 
 /** Parses a duration with an optional sign into milliseconds. */
-export function parseOffset(text: string): Parsed<number> {
+export function parseOffset(text: string, msMax = DURATION_MAX_MS): Parsed<number> {
   const trimmed = text.trim();
   const backwards = trimmed.startsWith('-');
-  const duration = parseDuration(/^[+-]/.test(trimmed) ? trimmed.slice(1) : trimmed);
+  const duration = parseDuration(/^[+-]/.test(trimmed) ? trimmed.slice(1) : trimmed, msMax);
   if (!duration.ok) {
     return expected(duration.expected === durationExpected ? offsetExpected : duration.expected);
   }
@@ -84,6 +87,7 @@ export function parseOffset(text: string): Parsed<number> {
 export function formatDuration(ms: number): string {
   if (ms < 0) return `-${formatDuration(-ms)}`;
   if (ms < 1000) return `${ms}ms`;
+  if (ms > DAY_MS && ms % DAY_MS === 0) return `${ms / DAY_MS}d`;
   return ms % 60_000 === 0 ? `${ms / 60_000}m` : `${ms / 1000}s`;
 }
 

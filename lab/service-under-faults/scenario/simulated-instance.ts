@@ -63,8 +63,8 @@ export class SimulatedInstance implements SubjectInstance {
     return this.#instance.boot !== null || this.diedAtMs >= atMs;
   }
 
-  jumpClock(byMs: number): void {
-    this.#hardware.jumpClock(byMs);
+  jumpClock(byMs: number, dateMs: number): void {
+    this.#hardware.jumpClock(byMs, dateMs);
   }
 
   setClockRate(perMille: number): () => void {

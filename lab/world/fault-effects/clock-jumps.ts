@@ -7,8 +7,11 @@
  */
 const STEP_BACK_MS_MAX = 5_000;
 
-/** Divides a jump of the date into the part by which both clocks move, and the rest, by which only the wall clock moves. */
-export function splitJump(byMs: number): { readonly bothMs: number; readonly wallOnlyMs: number } {
+/** Divides a jump of the clocks by `byMs`, and of the date by a further `dateMs`, into the part by which both clocks move, and the rest, by which only the wall clock moves. */
+export function splitJump(
+  byMs: number,
+  dateMs: number,
+): { readonly bothMs: number; readonly wallOnlyMs: number } {
   const bothMs = Math.max(byMs, -STEP_BACK_MS_MAX);
-  return { bothMs, wallOnlyMs: byMs - bothMs };
+  return { bothMs, wallOnlyMs: byMs - bothMs + dateMs };
 }

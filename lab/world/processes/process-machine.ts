@@ -256,8 +256,8 @@ export class ProcessMachine implements Machine {
     return this.#inject({ kind: 'failStateMachine', times });
   }
 
-  jumpClock(byMs: number): void {
-    this.#clock.jump(byMs);
+  jumpClock(byMs: number, dateMs: number): void {
+    this.#clock.jump(byMs, dateMs);
     this.#process?.send({ kind: 'clock-changed' });
   }
 

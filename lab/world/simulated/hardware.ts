@@ -68,8 +68,8 @@ export class Hardware {
     };
   }
 
-  jumpClock(byMs: number): void {
-    const { bothMs, wallOnlyMs } = splitJump(byMs);
+  jumpClock(byMs: number, dateMs: number): void {
+    const { bothMs, wallOnlyMs } = splitJump(byMs, dateMs);
     this.clock.jump(bothMs * 1000);
     this.clock.jumpWall(wallOnlyMs * 1000);
   }

@@ -432,9 +432,9 @@ export class SimulatedMachine<Command, Result, Query, Answer> extends Hardware i
     return this.stateMachineFaults.throwNext(times);
   }
 
-  override jumpClock(byMs: number): void {
+  override jumpClock(byMs: number, dateMs: number): void {
     this.#hasClockJumped = true;
-    super.jumpClock(byMs);
+    super.jumpClock(byMs, dateMs);
   }
 
   setClockRate(perMille: number): () => void {

@@ -96,3 +96,13 @@ it('when the later of two overlapping clock faults ends, the rate of the earlier
   endLong();
   expect(machine.clock.ratePerMille).toBe(1000);
 });
+
+it('a step of the date leaves the monotonic clock alone, and is undone when the fault ends', async () => {
+  const { machine, inject } = await begin();
+  const { wallMs, localUs } = machine.clock;
+  const { timeline } = parseScenario('duration: 9s\ntimeline: [{at: 1s, clock: {on: n2, date: -365d}}]');
+  const end = inject(timeline[0].fault as Extract<Fault, { kind: 'clock' }>);
+  expect([machine.clock.wallMs, machine.clock.localUs]).toEqual([wallMs - 365 * 86_400_000, localUs]);
+  end();
+  expect([machine.clock.wallMs, machine.clock.localUs]).toEqual([wallMs, localUs]);
+});

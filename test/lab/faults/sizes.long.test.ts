@@ -37,6 +37,8 @@ const tolerated: Case[] = [
       'for: 2s, clock: {on: ON, offset: 1m}',
       'for: 2s, clock: {on: ON, offset: 24h}',
       'for: 2s, clock: {on: ON, offset: -24h}',
+      'for: 2s, clock: {on: ON, date: 20000d}',
+      'for: 2s, clock: {on: ON, date: -20000d}',
       'for: 10s, clock: {on: ON, rate: 0.1}',
       'for: 5s, clock: {on: ON, rate: 10}',
       'for: 30s, pause: ON',

@@ -362,7 +362,7 @@ describe('a validation problem is reported with its position, what was found and
     [
       'a clock fault that changes nothing',
       'duration: 5s\ntimeline: [{at: 1s, clock: {on: n1, offset: 0ms, rate: 1.0}}]',
-      '2:28: timeline[0].clock: found a mapping with on, offset, rate, expected an offset other than 0ms or a rate other than 1.0',
+      '2:28: timeline[0].clock: found a mapping with on, offset, rate, expected an offset or a date other than 0ms, or a rate other than 1.0',
     ],
     [
       'an empty membership change',

@@ -26,8 +26,8 @@ export class ClockSetter {
     return this.#reading.rate === 1 && !this.#suspensions.held;
   }
 
-  jump(byMs: number): void {
-    const { bothMs, wallOnlyMs } = splitJump(byMs);
+  jump(byMs: number, dateMs: number): void {
+    const { bothMs, wallOnlyMs } = splitJump(byMs, dateMs);
     const { localMs, wallOffsetMs, ...rest } = this.#anchored();
     this.#set({ ...rest, localMs: localMs + bothMs, wallOffsetMs: wallOffsetMs + wallOnlyMs });
   }
