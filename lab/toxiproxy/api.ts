@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { hash, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { BadBody, decode, encode } from './go-json.ts';
 import type { ConfiguredToxic, TcpProxy } from './proxy.ts';
@@ -6,7 +6,7 @@ import { Refusal } from './refusal.ts';
 import type { Registry } from './registry.ts';
 
 /** The version of the real Toxiproxy whose API this server implements. */
-const VERSION = '2.12.0';
+const VERSION = '2.13.0';
 const PLAIN_TEXT = 'text/plain; charset=utf-8';
 
 interface ApiResponse {
@@ -114,10 +114,14 @@ async function populate(...[registry, , body]: Parameters<Handler>): Promise<Api
   }
 }
 
-/** Responds to one request to Toxiproxy's HTTP API. `text` is the complete request body. */
+/** Responds to one request to Toxiproxy's HTTP API. `text` is the complete request body, and an empty `authToken` admits every caller. */
 export async function handle(
   registry: Registry,
-  { request, text }: { readonly request: IncomingMessage; readonly text: string },
+  {
+    request,
+    text,
+    authToken,
+  }: { readonly request: IncomingMessage; readonly text: string; readonly authToken: string },
   response: ServerResponse,
 ): Promise<void> {
   const path = (request.url ?? '/').split('?')[0] ?? '/';
@@ -143,9 +147,22 @@ export async function handle(
   if (handler === undefined) write(response, { status: 405 });
   else if (request.headers['user-agent']?.startsWith('Mozilla/') === true) {
     write(response, plainText(403, 'User agent not allowed\n'));
+  } else if (!isAuthorized(request, authToken)) {
+    response.setHeader('www-authenticate', 'Bearer');
+    write(response, refusalResponse(new Refusal(401, 'missing or invalid auth token')));
   } else {
     write(response, await handler(registry, names, () => decode(text)).catch(refusalResponse));
   }
+}
+
+/** Compares digests, so that the time taken reveals neither the token nor its length. */
+export function isAuthorized({ headers }: IncomingMessage, authToken: string): boolean {
+  // Node.js decodes the bytes of a header as Latin-1.
+  const given = Buffer.from(headers.authorization ?? '', 'latin1');
+  return (
+    authToken === '' ||
+    timingSafeEqual(hash('sha256', given, 'buffer'), hash('sha256', `Bearer ${authToken}`, 'buffer'))
+  );
 }
 
 /**

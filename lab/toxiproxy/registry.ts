@@ -2,7 +2,7 @@ import type { Direction } from './connection.ts';
 import { BadBody, type Fields, type FieldTypes, fieldsOf } from './go-json.ts';
 import { type ConfiguredToxic, type ProxySettings, TcpProxy } from './proxy.ts';
 import { Refusal } from './refusal.ts';
-import { type Attributes, toxicKinds } from './toxics.ts';
+import { type Attributes, type ToxicKind, toxicKinds } from './toxics.ts';
 import type { Report } from './upstream-failures.ts';
 
 const PROXY_FIELDS = { name: 'string', listen: 'string', upstream: 'string', enabled: 'bool' } as const;
@@ -143,7 +143,7 @@ export class Registry {
     if (kind === undefined) throw new Refusal(400, 'invalid toxic type');
     const name = fields.name === undefined || fields.name === '' ? `${type}_${stream}` : fields.name;
     if (proxy.toxic(name) !== undefined) throw new Refusal(409, 'toxic already exists');
-    const attributes = attributesOf(kind.attributes, fields.attributes, {});
+    const attributes = attributesOf(kind, fields.attributes, {});
     const toxic = { name, type, stream, direction, kind, toxicity, attributes };
     validateAttributes(toxic);
     await proxy.addToxic(toxic);
@@ -157,7 +157,7 @@ export class Registry {
   async changeToxic(proxyName: string, name: string, body: unknown): Promise<ConfiguredToxic> {
     const existing = this.toxic(proxyName, name);
     const { toxicity = existing.toxicity, attributes } = read(body, TOXIC_FIELDS);
-    const changed = attributesOf(existing.kind.attributes, attributes, existing.attributes);
+    const changed = attributesOf(existing.kind, attributes, existing.attributes);
     const toxic = { ...existing, toxicity, attributes: changed };
     validateAttributes(toxic);
     await this.proxy(proxyName).updateToxic(toxic);
@@ -234,8 +234,10 @@ function settingsOf({ listen = '', upstream, enabled = true }: NewProxy): ProxyS
  * Merges the attributes that a request gives for an injected network fault (toxic), such as its latency, into
  * the fault's previous attributes. An attribute that was never set is 0.
  */
-function attributesOf(names: readonly string[], given: unknown, before: Attributes): Attributes {
-  const parsed = read(given, Object.fromEntries(names.map((name) => [name, 'int' as const])));
+function attributesOf(kind: ToxicKind, given: unknown, before: Attributes): Attributes {
+  const names = kind.attributes;
+  const type = kind.attributeType ?? 'int';
+  const parsed = read(given, Object.fromEntries(names.map((name) => [name, type] as const)));
   return Object.fromEntries(names.map((name) => [name, parsed[name] ?? before[name] ?? 0]));
 }
 

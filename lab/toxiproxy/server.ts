@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { addressOf, formatAddress, resolveListenAddress } from './address.ts';
-import { bodyOf, handle } from './api.ts';
+import { bodyOf, handle, isAuthorized } from './api.ts';
 import { Registry } from './registry.ts';
 import { reportOf } from './upstream-failures.ts';
 
@@ -14,6 +14,8 @@ export interface ToxiproxyOptions {
    * `Math.random`.
    */
   readonly random?: () => number;
+  /** The token that each request must send as `Authorization: Bearer TOKEN`. Default: the API needs no token. */
+  readonly authToken?: string;
 }
 
 const registries = new WeakMap<Toxiproxy, Registry>();
@@ -58,12 +60,15 @@ export class Toxiproxy {
    * @throws Error if it cannot listen at the given host and port.
    */
   static async start(options: ToxiproxyOptions = {}): Promise<Toxiproxy> {
-    const { host = 'localhost', port = 8474, random = Math.random } = options;
+    const { host = 'localhost', port = 8474, random = Math.random, authToken = '' } = options;
     const registry = new Registry(random, reportOf(options));
     const shutdown = new AbortController();
     // Only clients close idle connections. If the server did too, a client could send a request on a
     // connection that has just closed, and fail.
-    const server = createServer({ keepAliveTimeout: 0 }, serializedHandler(registry, shutdown.signal));
+    const server = createServer(
+      { keepAliveTimeout: 0 },
+      serializedHandler(registry, authToken, shutdown.signal),
+    );
     const address = await resolveListenAddress({ host, port });
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
@@ -96,6 +101,7 @@ export class Toxiproxy {
  */
 function serializedHandler(
   registry: Registry,
+  authToken: string,
   shutdown: AbortSignal,
 ): (request: IncomingMessage, response: ServerResponse) => void {
   const queue = new ChangeQueue();
@@ -103,10 +109,15 @@ function serializedHandler(
     const fail = (error: unknown): void => {
       response.destroy(error instanceof Error ? error : new Error(String(error)));
     };
+    if (!isAuthorized(request, authToken)) {
+      // The request will be refused, so its body is not kept and it waits in no queue.
+      handle(registry, { request, text: '', authToken }, response).catch(fail);
+      return;
+    }
     bodyOf(request).then((text) => {
       const respond = async (): Promise<void> => {
         if (shutdown.aborted) return;
-        await handle(registry, { request, text }, response).catch(fail);
+        await handle(registry, { request, text, authToken }, response).catch(fail);
         // If the server was closed while this request was being handled, remove any proxy that the request
         // created, so that it does not keep listening.
         if (shutdown.aborted) registry.clear();

@@ -20,7 +20,7 @@ const CAPACITY = 16;
  * the fault is activated with the probability `toxicity`; otherwise data passes through unchanged.
  */
 export class Stage implements Stream {
-  readonly state = { passed: 0 };
+  readonly state = { passed: 0, wasDropped: false };
   readonly random: () => number;
   readonly input: Channel;
   output: Channel;

@@ -23,11 +23,13 @@ export interface Stream {
   /** Closes the connection. */
   close(): void;
   random(): number;
-  /**
-   * The number of bytes that the `limit_data` fault (toxic) has let through on this connection. The count is
-   * kept when the fault's settings are changed.
-   */
-  readonly state: { passed: number };
+  /** What a toxic remembers about this connection. It is kept when the toxic's settings are changed. */
+  readonly state: {
+    /** The number of bytes that `limit_data` has let through. */
+    passed: number;
+    /** Whether `packet_loss` has dropped the latest chunk. */
+    wasDropped: boolean;
+  };
 }
 
 export type Attributes = Readonly<Record<string, number>>;
@@ -38,6 +40,8 @@ export interface ToxicKind {
    * in the order in which the API returns them.
    */
   readonly attributes: readonly string[];
+  /** The Go type of all its attributes. Default: `int`. */
+  readonly attributeType?: 'float';
   /** Returns an error message if the attributes are invalid, and otherwise null. */
   readonly validate?: (attributes: Attributes) => string | null;
   /**
@@ -89,8 +93,8 @@ const PIECE_MS = 100;
 
 const bandwidth: ToxicKind = {
   attributes: ['rate'],
-  validate: ({ rate = 0 }) => (rate < 0 ? 'rate is below 0' : null),
   async run(stream, { rate = 0 }) {
+    if (rate < 0) return passThrough(stream);
     // The rate is in KB/s, which equals bytes per millisecond.
     const pieceBytes = rate * PIECE_MS;
     for (let next = await stream.next(); typeof next === 'object'; next = await stream.next()) {
@@ -144,8 +148,10 @@ const resetPeer: ToxicKind = {
 const slicer: ToxicKind = {
   attributes: ['average_size', 'size_variation', 'delay'],
   validate({ average_size: average = 0, size_variation: variation = 0 }) {
-    if (average <= 0) return 'average_size is not above 0';
-    return variation < 0 || variation > average ? 'size_variation is not between 0 and average_size' : null;
+    if (average <= 0) return 'average_size must be greater than 0';
+    return variation < 0 || variation > average
+      ? 'size_variation must be at least 0 and at most average_size'
+      : null;
   },
   async run(stream, { average_size: average = 1, size_variation: variation = 0, delay = 0 }) {
     for (let next = await stream.next(); typeof next === 'object'; next = await stream.next()) {
@@ -194,6 +200,20 @@ const limitData: ToxicKind = {
   },
 };
 
+/** Drops whole chunks. TCP has acknowledged them already, so the receiver sees a gap in the stream. */
+const packetLoss: ToxicKind = {
+  attributes: ['loss_rate', 'correlation'],
+  attributeType: 'float',
+  async run(stream, { loss_rate: rate = 0, correlation = 0 }) {
+    const { state } = stream;
+    for (let next = await stream.next(); typeof next === 'object'; next = await stream.next()) {
+      const chance = Math.max(0, rate) + (state.wasDropped ? Math.max(0, correlation) : 0);
+      state.wasDropped = stream.random() < chance;
+      if (!state.wasDropped) await stream.send(next.bytes, next.atMs);
+    }
+  },
+};
+
 export const toxicKinds: ReadonlyMap<string, ToxicKind> = new Map(
   Object.entries({
     latency,
@@ -203,6 +223,7 @@ export const toxicKinds: ReadonlyMap<string, ToxicKind> = new Map(
     reset_peer: resetPeer,
     slicer,
     limit_data: limitData,
+    packet_loss: packetLoss,
     noop,
   }),
 );

@@ -4,6 +4,8 @@ import { replayCommand } from '../../../lab/report/replay.ts';
 import { idsUpTo } from '../../../lab/scenario/checks/membership-checks.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import type { ShownRun } from '../../../lab/service-under-faults/scenario/play-on-application.ts';
+import { callToxiproxy } from '../../../lab/toxiproxy/client.ts';
+import { Refusal } from '../../../lab/toxiproxy/refusal.ts';
 import type { ScenarioPlayOptions } from '../../../lab/under-faults/cluster/scenario-play.ts';
 import { whyNotRunnable } from '../../../lab/world/processes/unsupported-features.ts';
 import type { RunResult } from '../../../lab/world/results/run-result.ts';
@@ -132,13 +134,13 @@ export async function validateToxiproxy(url: string): Promise<string[]> {
     return [`${found}, expected the URL of the Toxiproxy API, such as http://localhost:8474`];
   }
   try {
-    const response = await fetch(new URL('/version', url), {
-      signal: AbortSignal.timeout(TOXIPROXY_TIMEOUT_MS),
-    });
-    const body: unknown = await response.json();
+    const signal = AbortSignal.timeout(TOXIPROXY_TIMEOUT_MS);
+    const body: unknown = JSON.parse(await callToxiproxy('GET', new URL('/version', url).href, { signal }));
     if (typeof body === 'object' && body !== null && 'version' in body) return [];
     return [`${found}, but the server there is not a Toxiproxy`];
-  } catch {
+  } catch (error) {
+    if (error instanceof Refusal && error.status === 401)
+      return [`${found}, but the server there requires a token: set TOXIPROXY_AUTH_TOKEN to that token`];
     return [`${found}, but no Toxiproxy answers there: start one, or omit the option`];
   }
 }

@@ -13,6 +13,8 @@ export const toxiproxy = {
   help: `
   kontiki toxiproxy --config proxies.json
 
+If TOXIPROXY_AUTH_TOKEN is set, each request must send it as a bearer token.
+
 Exit codes:
   2    invalid input
   130  stopped with Ctrl-C`,

@@ -1,9 +1,11 @@
 import { once } from 'node:events';
+import { tokenIn } from '../../../lab/toxiproxy/client.ts';
 import { BadBody, decode } from '../../../lab/toxiproxy/go-json.ts';
 import { Refusal } from '../../../lab/toxiproxy/refusal.ts';
 import { configure, Toxiproxy } from '../../../lab/toxiproxy/server.ts';
 import { reportingTo } from '../../../lab/toxiproxy/upstream-failures.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { isLoopback } from '../../../src/transport/address.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, FileRefused, interruptible, messageOf, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
@@ -25,11 +27,13 @@ export async function toxiproxyCommand(
     return fail(`--seed: found ${JSON.stringify(seed)}, expected a non-negative integer`);
   }
   const random = seed === undefined ? null : SimulatedRandom.fromSeed(Number(seed)).stream('toxiproxy');
+  const authToken = tokenIn(env.variables);
   let toxiproxy: Toxiproxy;
   try {
     toxiproxy = await Toxiproxy.start({
       host,
       port: Number(port),
+      authToken,
       ...reportingTo((message) => env.printError(`kontiki toxiproxy: ${message}.\n`)),
       ...(random === null ? {} : { random: () => random.integer(0, STEPS) / STEPS }),
     });
@@ -46,7 +50,12 @@ export async function toxiproxyCommand(
       return fail(`${config}: ${error.message}; expected a list such as ${EXAMPLE}`);
     throw error;
   }
-  env.print(`Toxiproxy's API is at ${toxiproxy.url}. Press Ctrl-C to stop.\n`);
+  if (authToken === '' && !isLoopback({ host, port: Number(port) }))
+    env.printError(
+      'kontiki toxiproxy: other machines can use the API to open a proxy to any address. Set TOXIPROXY_AUTH_TOKEN to require a token.\n',
+    );
+  const protection = authToken === '' ? '' : ', and requires the token in TOXIPROXY_AUTH_TOKEN';
+  env.print(`Toxiproxy's API is at ${toxiproxy.url}${protection}. Press Ctrl-C to stop.\n`);
   await interruptible(env, (signal) => once(signal, 'abort'));
   await toxiproxy.close();
   return exitCode.interrupted;

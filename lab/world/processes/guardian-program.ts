@@ -1,6 +1,7 @@
 import { rmSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as passed } from 'node:timers/promises';
+import { callToxiproxy } from '../../toxiproxy/client.ts';
 import { sameProcess, startTimeOf } from './process-start-time.ts';
 
 /**
@@ -24,7 +25,7 @@ createInterface({ input: process.stdin })
   .on('close', async () => {
     if (isDone) return;
     for (const [pid, startTime] of watched) if (sameProcess(Math.abs(pid), startTime)) kill(pid);
-    for (const url of proxies) fetch(url, { method: 'DELETE' }).catch(() => {});
+    for (const url of proxies) callToxiproxy('DELETE', url).catch(() => {});
     // Remove the run's directory repeatedly for a while. A replica process that was spawned too late to be
     // registered with this watchdog exits by itself, but may recreate the directory first.
     const untilMs = performance.now() + LINGERS_MS;

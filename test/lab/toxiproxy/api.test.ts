@@ -8,7 +8,7 @@ describe('the Toxiproxy HTTP API', () => {
   it('returns its version with the same whitespace as the real Toxiproxy', async () => {
     const { ask: request } = await startToxiproxy();
     const { status, type, text, headers } = await request('GET', '/version');
-    expect([status, type, text]).toEqual([200, 'application/json;charset=utf-8', '{"version": "2.12.0"}\n']);
+    expect([status, type, text]).toEqual([200, 'application/json;charset=utf-8', '{"version": "2.13.0"}\n']);
     expect(headers.get('x-toxiproxy-request-id')).toMatch(/^.{20}$/);
     // The server has no idle timeout, because a client that is about to reuse the connection would fail.
     expect(headers.get('keep-alive')).toBeNull();
@@ -244,7 +244,6 @@ describe('the Toxiproxy HTTP API', () => {
   it.each([
     ['slicer', {}],
     ['slicer', { average_size: 5, size_variation: 6 }],
-    ['bandwidth', { rate: -1 }],
   ])(
     'refuses fault (toxic) attributes on which the real Toxiproxy crashes: %s %o',
     async (type, attributes) => {

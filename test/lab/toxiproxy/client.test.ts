@@ -6,7 +6,7 @@ it('the toxiproxy-node-client package can manage proxies and injected faults (to
   const { toxiproxy } = await startToxiproxy();
   const { address } = await upstream(echo);
   const client = new Client(toxiproxy.url);
-  expect(await client.getVersion()).toContain('2.12.0');
+  expect(await client.getVersion()).toContain('2.13.0');
   const proxy = await client.createProxy({ name: 'echo', listen: '127.0.0.1:0', upstream: address });
   const tcpClient = new TestClient(proxy.listen);
   await tcpClient.exchange('a');

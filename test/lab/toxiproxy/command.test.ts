@@ -1,7 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
+import { setGlobalProxyFromEnv } from 'node:http';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { validateToxiproxy } from '../../../cli/lab/scenarios/world.ts';
 import { runProgram } from '../../../cli/program.ts';
 import { Toxiproxy } from '../../../lab/toxiproxy/server.ts';
 import { temporaryFolder } from '../../support/folders.ts';
@@ -24,6 +26,42 @@ it('`kontiki toxiproxy` serves the API with the proxies from --config until Ctrl
   machine.interrupt();
   expect([await code, machine.listening()]).toEqual([130, false]);
   await expect(fetch(`${url}/version`)).rejects.toThrow();
+});
+
+it('with TOXIPROXY_AUTH_TOKEN, the API admits only that token, and the lab sends it', async () => {
+  const machine = { ...testMachine(), variables: { TOXIPROXY_AUTH_TOKEN: ' secret\n' } };
+  const code = run(machine, '--port', '0');
+  onTestFinished(async () => {
+    vi.unstubAllEnvs();
+    machine.interrupt();
+    await code;
+  });
+  await expect.poll(() => machine.printed.join(''), { timeout: 30_000 }).toContain('requires the token');
+  const [url] = /http:\S+\d/.exec(machine.printed.join(''));
+  const body = '{"name":"p","upstream":"127.0.0.1:1","listen":"127.0.0.1:0"}';
+  const create = (authorization) =>
+    fetch(`${url}/proxies`, { method: 'POST', body, headers: { authorization } });
+  for (const wrong of ['', 'secret', 'Bearer secre', 'Bearer secrets']) {
+    const response = await create(wrong);
+    expect([response.status, response.headers.get('www-authenticate'), await response.json()]).toEqual([
+      401,
+      'Bearer',
+      { error: 'missing or invalid auth token', status: 401 },
+    ]);
+  }
+  expect((await create('Bearer secret')).status).toBe(201);
+  vi.stubEnv('TOXIPROXY_AUTH_TOKEN', '');
+  expect(await validateToxiproxy(url)).toEqual([expect.stringContaining('set TOXIPROXY_AUTH_TOKEN')]);
+  vi.stubEnv('TOXIPROXY_AUTH_TOKEN', 'secret');
+  expect(await validateToxiproxy(url)).toEqual([]);
+});
+
+it('the lab reaches a Toxiproxy directly, although the process has an HTTP proxy', async () => {
+  const { toxiproxy } = await startToxiproxy();
+  const { address } = await upstream((socket) => socket.end('HTTP/1.1 502 Bad Gateway\r\n\r\n'));
+  onTestFinished(setGlobalProxyFromEnv({ HTTP_PROXY: `http://${address}` }));
+  await expect(fetch(`${toxiproxy.url}/version`).then((response) => response.json())).rejects.toThrow();
+  expect(await validateToxiproxy(toxiproxy.url)).toEqual([]);
 });
 
 /** Serves these proxies with `--config` until the test ends. */
@@ -72,7 +110,7 @@ it('an invalid toxic in the file of --config causes a warning, and the others st
     [
       'toxic 1 of the proxy "a" is ignored: invalid toxic type',
       'toxic 3 of the proxy "a" is ignored: toxic already exists',
-      'toxic 4 of the proxy "a" is ignored: average_size is not above 0',
+      'toxic 4 of the proxy "a" is ignored: average_size must be greater than 0',
       'toxic 5 of the proxy "a" is ignored: json: cannot unmarshal string into an object',
       'the field `toxics` of the proxy "b" is ignored: it is not a list',
     ].map((warning) => `kontiki toxiproxy: ${warning}.\n`),

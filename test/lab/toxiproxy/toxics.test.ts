@@ -191,6 +191,28 @@ describe('injected network faults (toxics)', () => {
     expect((await client.ended).how).toBe('end');
   });
 
+  it('the `bandwidth` toxic sets no limit at a negative rate', async () => {
+    const client = new TestClient((await withToxic('bandwidth', { rate: -1 })).listen);
+    await client.exchange('abc');
+    expect(client.text).toBe('abc');
+  });
+
+  it('the `packet_loss` toxic drops a chunk more readily after a dropped one', async () => {
+    const draws = [];
+    const attributes = { loss_rate: 0.25, correlation: 0.5 };
+    const client = new TestClient(
+      (await withToxic('packet_loss', attributes, {}, () => draws.pop() ?? 0.9)).listen,
+    );
+    await client.exchange('<');
+    for (const [letter, draw] of Object.entries({ a: 0.5, b: 0.2, c: 0.7, d: 0.8, e: 0.3 })) {
+      draws.push(draw);
+      client.socket.write(letter);
+      await expect.poll(() => draws).toEqual([]);
+    }
+    await client.received(4);
+    expect(client.text).toBe('<ade');
+  });
+
   it('the `slicer` toxic splits data into small pieces without losing any', async () => {
     const sizes: number[] = [];
     const { ask: request } = await startToxiproxy();

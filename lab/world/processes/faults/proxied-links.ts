@@ -1,10 +1,10 @@
-import { type ICreateToxicBody, type Proxy as Proxied, type Toxic, Toxiproxy } from 'toxiproxy-node-client';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { SandboxUnavailable } from '../../../../src/tooling/sandbox-unavailable.ts';
 import type { Link, LinkDegradation } from '../../../faults/world.ts';
 import { baselineOf } from '../../../scenario/link-settings.ts';
 import type { NetworkSpec } from '../../../scenario/scenario.ts';
 import type { DurationRange } from '../../../scenario/values/duration-range.ts';
+import { callToxiproxy } from '../../../toxiproxy/client.ts';
 import type { Links } from '../../cluster.ts';
 import type { SimulatedRandom } from '../../simulated/engine/random.ts';
 import { rangeUs } from '../../simulated/machine.ts';
@@ -38,6 +38,9 @@ const FOREVER_MS = 24 * 60 * 60 * 1000;
  * it.
  */
 interface ProxyStatus {
+  readonly name: string;
+  readonly listen: string;
+  readonly upstream: string;
   readonly enabled: boolean;
   readonly toxics: readonly unknown[];
 }
@@ -49,7 +52,11 @@ interface LinkQuality {
   readonly isCut: boolean;
 }
 
-type WantedToxic = Pick<ICreateToxicBody<object>, 'type' | 'stream' | 'attributes'>;
+interface WantedToxic {
+  readonly type: string;
+  readonly stream: 'upstream' | 'downstream';
+  readonly attributes: object;
+}
 
 /**
  * The network link from one machine to another, with a TCP proxy for each address that the receiving machine
@@ -59,8 +66,9 @@ interface ProxiedLink {
   readonly from: NodeId;
   readonly to: NodeId;
   readonly proxies: {
-    readonly proxy: Proxied;
-    readonly toxics: Map<string, { toxic: Toxic<object>; is: string }>;
+    readonly proxy: ProxyStatus;
+    /** The JSON of each `WantedToxic` that the proxy has, by its name. */
+    readonly toxics: Map<string, string>;
   }[];
   cuts: number;
   flaps: number;
@@ -82,7 +90,6 @@ export class ProxiedLinks implements Links {
   readonly hasRealTcp = true;
   readonly #options: ProxiedLinksOptions;
   readonly #url: string;
-  readonly #server: Toxiproxy;
   readonly #links = new Map<string, ProxiedLink>();
   readonly #addresses = new Map<NodeId, string[]>();
   /**
@@ -93,9 +100,7 @@ export class ProxiedLinks implements Links {
 
   constructor(options: ProxiedLinksOptions) {
     this.#options = options;
-    // The Toxiproxy client appends paths to this URL, so it must not end in a slash.
     this.#url = new URL(options.url).origin;
-    this.#server = new Toxiproxy(this.#url);
   }
 
   /** Creates proxies through which the machines in `from` reach `machine` at this additional address. */
@@ -107,11 +112,13 @@ export class ProxiedLinks implements Links {
       const link = this.#link({ from: one, to: machine });
       const name = `${this.#options.prefix}${one}-${machine}-${addresses.length}`;
       this.#options.beforeCreate(name, this.#url);
-      const wanted = { name, listen: '127.0.0.1:0', upstream: address };
-      const proxy = await this.#server.createProxy(wanted).catch((error: unknown) => {
-        throw this.#sandboxError(error);
-      });
-      link.proxies.push({ proxy, toxics: new Map() });
+      const body = { name, listen: '127.0.0.1:0', upstream: address };
+      const created = await callToxiproxy('POST', `${this.#url}/proxies`, { body }).catch(
+        (error: unknown) => {
+          throw this.#sandboxError(error);
+        },
+      );
+      link.proxies.push({ proxy: JSON.parse(created), toxics: new Map() });
       this.#settle(link);
     }
     await this.settled();
@@ -145,8 +152,9 @@ export class ProxiedLinks implements Links {
     await this.settled();
     const pending = [...this.#links.values()].map((link) => ({ link, settled: link.settled }));
     try {
-      const url = `${this.#url}/proxies`;
-      const { data } = await this.#server.getApi().get<Record<string, ProxyStatus>>(url);
+      const data: Record<string, ProxyStatus> = JSON.parse(
+        await callToxiproxy('GET', `${this.#url}/proxies`),
+      );
       // Faults may still be changing the proxies. Skip the links that changed while the server was being
       // queried, because it may report either their old or their new state.
       const proxies = pending.flatMap(({ link, settled }) => (link.settled === settled ? link.proxies : []));
@@ -163,7 +171,9 @@ export class ProxiedLinks implements Links {
   async close(): Promise<void> {
     await this.settled();
     const proxies = [...this.#links.values()].flatMap((link) => link.proxies);
-    await Promise.allSettled(proxies.map(({ proxy }) => proxy.remove()));
+    await Promise.allSettled(
+      proxies.map(({ proxy }) => callToxiproxy('DELETE', `${this.#url}/proxies/${proxy.name}`)),
+    );
   }
 
   cut(links: readonly Link[]): () => void {
@@ -310,15 +320,16 @@ export class ProxiedLinks implements Links {
   async #apply(link: ProxiedLink): Promise<void> {
     const wanted = this.#toxicsOf(link);
     for (const { proxy, toxics } of link.proxies) {
-      for (const [name, { toxic, is }] of [...toxics]) {
+      const url = `${this.#url}/proxies/${proxy.name}/toxics`;
+      for (const [name, is] of [...toxics]) {
         if (JSON.stringify(wanted.get(name)) === is) continue;
         toxics.delete(name);
-        await toxic.remove();
+        await callToxiproxy('DELETE', `${url}/${name}`);
       }
       for (const [name, what] of wanted) {
         if (toxics.has(name)) continue;
-        const toxic = await proxy.addToxic<object>({ name, toxicity: 1, ...what });
-        toxics.set(name, { toxic, is: JSON.stringify(what) });
+        await callToxiproxy('POST', url, { body: { name, toxicity: 1, ...what } });
+        toxics.set(name, JSON.stringify(what));
       }
     }
   }

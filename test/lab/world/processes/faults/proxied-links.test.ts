@@ -115,5 +115,5 @@ it('confirm() reports a failure if the network proxy server (Toxiproxy) was rese
         new RegExp(`^the Toxiproxy at ${toxiproxy.url} did not .*${why}.*: check that`),
       ),
     });
-  expect(failures).toEqual([refusal('the proxy n1-n2-0 was changed unexpectedly'), refusal('fetch failed')]);
+  expect(failures).toEqual([refusal('the proxy n1-n2-0 was changed unexpectedly'), refusal('ECONNREFUSED')]);
 });
