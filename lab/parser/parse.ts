@@ -16,6 +16,13 @@ import { roundedMeasurement } from './measured-values.ts';
 import { readPartially } from './read-partially.ts';
 import { scenarioSchema } from './schema.ts';
 
+const documents = new WeakMap<Scenario, unknown>();
+
+/** Returns the value of the YAML document from which a scenario was read, with any overrides. A copy of a scenario has none. */
+export function documentOf(scenario: Scenario): unknown {
+  return documents.get(scenario);
+}
+
 /** Parses a scenario from YAML text. Messages and reports call its file `scenario`. */
 export function parseScenario(text: string): Scenario;
 /**
@@ -99,7 +106,7 @@ export function readScenario(
   });
   if (rounded.length > 0) {
     const scenario = readScenario(withValues(document, rounded), problems, source);
-    return { ...scenario, rounded: [...new Set(rounded.map(({ change }) => change))] };
+    return Object.assign(scenario, { rounded: [...new Set(rounded.map(({ change }) => change))] });
   }
   for (const issue of issues) problems.push(...explainIssue(document, issue));
   for (const contradiction of crossChecks({ ...readPartially(document.value, issues), isForProgram })) {
@@ -108,7 +115,7 @@ export function readScenario(
   if (!checked.success || problems.length > 0) throw new ScenarioError(file, problems);
 
   const { name, duration, timeline, ...rest } = checked.data;
-  return {
+  const scenario: Scenario = {
     ...rest,
     name: name ?? printable(nameOf(file)),
     file,
@@ -120,6 +127,8 @@ export function readScenario(
       })
       .sort((a, b) => a.atMs - b.atMs),
   };
+  documents.set(scenario, document.value);
+  return scenario;
 }
 
 /** Templates and environment variables often leave a number in quotes. */

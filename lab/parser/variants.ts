@@ -77,7 +77,9 @@ function parseVariant(
     return misplaced.map(({ path, why }) => `--set ${path.join('.')}: ${printable(source.file)} ${why}`);
   try {
     const settings = variant.map(({ path, text }) => [path.join('.'), text]);
-    return { ...readScenario({ ...document, value }, [], source), variant: Object.fromEntries(settings) };
+    return Object.assign(readScenario({ ...document, value }, [], source), {
+      variant: Object.fromEntries(settings),
+    });
   } catch (error) {
     if (!(error instanceof ScenarioError)) throw error;
     return error.problems.map((problem) => describeProblem(problem, typed, source.file));

@@ -1,7 +1,7 @@
 import { formatCount, formatCounted, formatMoment, formatWall } from '../../src/tooling/quantities.ts';
 import { padded } from '../../src/tooling/table.ts';
 import type { RunResult } from '../world/results/run-result.ts';
-import { medianOf } from './comparison/figures.ts';
+import { measuredRuns, medianOf } from './comparison/figures.ts';
 import { remarksOf } from './omissions.ts';
 import { rerunCommand } from './replay.ts';
 import type { Style } from './style.ts';
@@ -40,6 +40,7 @@ export function formatAggregate(
   const violated = results.filter((result) => result.verdict === 'violated');
   const undecided = results.filter((result) => result.verdict === 'undecided');
   const ineffective = countWithoutEffect(results);
+  const measured = measuredRuns(results);
   const worst = violated[0] ?? undecided[0];
   return [
     `${titleOf(results, style)}  ${style.strong(first.scenario)}  ${seedsLine(results)}`,
@@ -56,12 +57,12 @@ export function formatAggregate(
     ...row(operationsName(first), [operationsLine(sumOperations(results))], style),
     ...row(
       'could not commit',
-      spreadOf(results.flatMap((result) => result.longestCommitStallMs ?? [])),
+      spreadOf(measured.flatMap((result) => result.longestCommitStallMs ?? [])),
       style,
     ),
     ...row(
       'longest unavailable',
-      [...spreadOf(results.map((result) => result.longestUnavailableMs)), ...timeoutLines(results)],
+      [...spreadOf(measured.map((result) => result.longestUnavailableMs)), ...timeoutLines(measured)],
       style,
     ),
     ...row('ran', [ranLine(results, tookMs)], style),

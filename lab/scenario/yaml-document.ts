@@ -7,8 +7,10 @@ import {
   isSeq,
   LineCounter,
   parseDocument,
+  stringify,
   visit,
 } from 'yaml';
+import { printable } from '../../src/platform/printable.ts';
 import { normalisePastedText } from '../../src/tooling/pasted-text.ts';
 import type { ScenarioProblem } from './problems.ts';
 
@@ -178,4 +180,17 @@ function createProblem(at: Position, found: string, expected: string): ScenarioP
 
 function fatal(problems: ScenarioProblem[]): { document: null; problems: ScenarioProblem[] } {
   return { document: null, problems };
+}
+
+/** Writes a value as an item of a list on one line, so that `--set` reads it back. */
+export function inlineYaml(value: unknown): string {
+  const format = {
+    collectionStyle: 'flow',
+    flowCollectionPadding: false,
+    lineWidth: 0,
+    doubleQuotedAsJSON: true,
+  } as const;
+  const text = stringify([value], format).trim().slice(1, -1).trim();
+  // YAML leaves some control characters as they are, but also reads the escapes of JSON.
+  return text === printable(text) ? text : printable(JSON.stringify(value));
 }

@@ -1,7 +1,8 @@
 import { printable } from '../../../src/platform/printable.ts';
-import { formatCount } from '../../../src/tooling/quantities.ts';
+import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { type RunResult, verdicts } from '../../world/results/run-result.ts';
+import { wasMachineTooBusy } from '../machine-too-busy.ts';
 import { settingsOf } from '../replay.ts';
 import { fairnessNotes } from './fairness.ts';
 import { type LatencyHistogram, percentileOf } from './latency-histogram.ts';
@@ -9,6 +10,7 @@ import { type LatencyHistogram, percentileOf } from './latency-histogram.ts';
 /** The runs of one scenario or variant, which make one row of a comparison. */
 export interface ComparedRuns {
   readonly results: readonly RunResult[];
+  /** The latencies of the runs that `measuredRuns` selects. */
   readonly latencies: LatencyHistogram;
   readonly scenario?: Scenario;
   /** Whether the user's own code has replaced the scenario's workload. */
@@ -25,6 +27,14 @@ export interface Column {
   readonly cells: readonly string[];
   /** How each figure differs from the first row's, such as `+120 ms`. It is empty in that row, and where a figure is missing. */
   readonly differences?: readonly string[];
+}
+
+/**
+ * Returns the runs that give figures. A violation stops a run, even if a busy machine excuses it. That often happens in the
+ * middle of an outage, so the run's figures would make the worst variant look like the best.
+ */
+export function measuredRuns(results: readonly RunResult[]): RunResult[] {
+  return results.filter((run) => run.verdict !== 'violated' && !wasMachineTooBusy(run));
 }
 
 /** Stands for a percentile for which there are too few values, and for a figure that was not measured. */
@@ -61,7 +71,7 @@ export function columnsOf(rows: readonly ComparedRuns[]): Column[] {
     figureOf: (row: ComparedRuns) => number | null,
     format: (figure: number | null) => string = formatMs,
   ): Column => {
-    const figures = rows.map(figureOf);
+    const figures = rows.map((row) => figureOf({ ...row, results: measuredRuns(row.results) }));
     const [first = null] = figures;
     const differences = figures.map((figure, at) =>
       at === 0 || figure === null || first === null
@@ -119,7 +129,14 @@ export function footnotesOf(rows: readonly ComparedRuns[]): string[] {
     settings.some((one) => new RegExp(`^cluster(\\.|=.*\\b)${name}[=:]`).test(one)),
   );
   const lacksFigure = columnsOf(rows).some(({ cells, isText }) => !isText && cells.includes(NO_FIGURE));
+  const all = rows.flatMap(({ results }) => results);
+  const stopped = all.length - measuredRuns(all).length;
   return [
+    ...(stopped === 0
+      ? []
+      : [
+          `The figures leave out ${formatCounted(stopped, 'run')} that ended at a failed check, which can cut an outage short.`,
+        ]),
     ...(lacksFigure
       ? ['A dash marks a figure with too few runs or calls. A median needs 2, and a p99 needs 100.']
       : []),

@@ -10,6 +10,7 @@ import {
   ifCalled,
   labelColumns,
   largestOf,
+  measuredRuns,
   medianOf,
   percentileOfValues,
   stallOf,
@@ -55,7 +56,9 @@ export function comparisonMarkup(rows: readonly ComparedRuns[]): string {
 
 /** The clients' timeout can give all variants the same unavailability, however their failovers differ. */
 function timeoutMarkup(rows: readonly ComparedRuns[]): string {
-  const { length } = rows.flatMap(({ results }) => results.filter((run) => run.longestUnavailableIsTimeout));
+  const { length } = rows.flatMap(({ results }) =>
+    measuredRuns(results).filter((run) => run.longestUnavailableIsTimeout),
+  );
   const note = `Longest unavailability: in ${formatCounted(length, 'run')}, ${TIMEOUT_ADVICE}.`;
   return length === 0 ? '' : element('p', {}, escapeHtml(note));
 }
@@ -99,7 +102,7 @@ function figuresMarkup(rows: readonly ComparedRuns[]): string {
 
 function distributionsMarkup(rows: readonly ComparedRuns[], measures: readonly Measure[]): string {
   const labels = labelColumns(rows);
-  const all = rows.flatMap(({ results }) => results);
+  const all = rows.flatMap(({ results }) => measuredRuns(results));
   const axes = measures.map((measure) => axisOf(all.flatMap((run) => measure.of(run) ?? [])));
   const headings = [...labels.map(({ heading }) => heading), ...measures.map(({ title }) => title)];
   const body = rows.map(({ results }, at) =>
@@ -108,7 +111,7 @@ function distributionsMarkup(rows: readonly ComparedRuns[], measures: readonly M
       {},
       ...labels.map(({ cells }) => element('th', { scope: 'row' }, escapeHtml(cells[at] ?? ''))),
       ...measures.map((measure, column) =>
-        element('td', {}, stripMarkup(results, measure, axes[column] as Axis)),
+        element('td', {}, stripMarkup(measuredRuns(results), measure, axes[column] as Axis)),
       ),
     ),
   );
@@ -118,7 +121,7 @@ function distributionsMarkup(rows: readonly ComparedRuns[], measures: readonly M
     element(
       'caption',
       {},
-      'Each point is one seed, and the bar is their median. A ring marks a run that did not pass.',
+      'Each point is one seed, and the bar is their median. A ring marks an undecided run.',
     ),
     element('tr', {}, ...headings.map((heading) => element('th', { scope: 'col' }, escapeHtml(heading)))),
     ...body,

@@ -1,7 +1,5 @@
-import { stringify } from 'yaml';
 import { type Override, overlap } from '../../../../lab/parser/variants.ts';
-import { readYaml } from '../../../../lab/scenario/yaml-document.ts';
-import { printable } from '../../../../src/platform/printable.ts';
+import { inlineYaml, readYaml } from '../../../../lab/scenario/yaml-document.ts';
 import { formatCount } from '../../../../src/tooling/quantities.ts';
 
 const VARIANTS_MAX = 100;
@@ -54,22 +52,9 @@ function readOption(option: string, problems: string[]): Override[] {
     return refuse(
       `--set ${name}: found ${JSON.stringify(list)}, expected the items of a YAML list, ${EXAMPLE}`,
     );
-  const overrides = values.map((value): Override => ({ path, value, text: textOf(value) }));
+  const overrides = values.map((value): Override => ({ path, value, text: inlineYaml(value) }));
   const repeated = overrides.find(({ text }, at) => overrides.findIndex((one) => one.text === text) < at);
   return repeated === undefined
     ? overrides
     : refuse(`--set ${name}: found ${repeated.text} twice, expected each value once`);
-}
-
-/** Writes a value as an item of a list on one line, so that `--set` reads it back. */
-function textOf(value: unknown): string {
-  const format = {
-    collectionStyle: 'flow',
-    flowCollectionPadding: false,
-    lineWidth: 0,
-    doubleQuotedAsJSON: true,
-  } as const;
-  const text = stringify([value], format).trim().slice(1, -1).trim();
-  // YAML leaves some control characters as they are, but also reads the escapes of JSON.
-  return text === printable(text) ? text : printable(JSON.stringify(value));
 }

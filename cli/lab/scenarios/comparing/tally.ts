@@ -1,4 +1,4 @@
-import type { ComparedRuns } from '../../../../lab/report/comparison/figures.ts';
+import { type ComparedRuns, measuredRuns } from '../../../../lab/report/comparison/figures.ts';
 import { addTo, type LatencyHistogram } from '../../../../lab/report/comparison/latency-histogram.ts';
 import type { Scenario } from '../../../../lab/scenario/scenario.ts';
 import type { RunResult } from '../../../../lab/world/results/run-result.ts';
@@ -38,7 +38,7 @@ export class Tally {
     const row = this.#rows.get(scenario) as Row;
     this.inRunOrder.push(result);
     row.results.push(result);
-    addTo(row.latencies, latencies);
+    if (measuredRuns([result]).length > 0) addTo(row.latencies, latencies);
     row.fromMs = Math.min(row.fromMs, endedAtMs - result.wallMs);
     row.toMs = Math.max(row.toMs, endedAtMs);
   }

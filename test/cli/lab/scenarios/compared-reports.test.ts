@@ -50,3 +50,23 @@ it("says beside the distributions where the clients' timeout decided the unavail
     /in 1 run, .*outside: all/,
   );
 });
+
+it('takes no figure from a run that stopped at a violation', async () => {
+  const runner = async (scenario, { seed, onOperations }) => {
+    const isStopped = scenario.cluster.replicas === 5 || seed === 3;
+    const outcome = { kind: 'ok', atMs: isStopped ? 1 : 20, result: { kind: 'write' } };
+    const call = { client: 0, calledAtMs: 0, call: { kind: 'write', key: 'k', value: 1 }, outcome };
+    onOperations?.(Array(isStopped ? 500 : 100).fill(call));
+    const origin = { ...originOf(scenario), seed };
+    return isStopped
+      ? violatedRun({ ...origin, longestCommitStallMs: 650 })
+      : passedRun({ ...origin, longestCommitStallMs: 1000 * seed });
+  };
+  const [env, report] = [testMachine(), join(temporaryFolder(), 'report.html')];
+  const args = { scenarios: ['three-regions'], set: ['cluster.replicas=3,5'], seed: '1', runs: '3', report };
+  const { out } = outcomeOf(await runCommand(args, env, runner), env);
+  expect(out).toMatch(/^3 +2 passed, 1 violated +1\.50 s +- +2\.00 s +20\.0 ms/m);
+  expect(out).toMatch(/^5 +3 violated[ -]+$/m);
+  expect(out).toContain('The figures leave out 4 runs');
+  expect(readFileSync(report, 'utf8')).not.toContain('<circle class="violated"');
+});

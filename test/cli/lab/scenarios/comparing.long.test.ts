@@ -41,7 +41,7 @@ async function kontiki(...args) {
 
 const sets = (...options) => options.flatMap((option) => ['--set', option]);
 const rowsOf = (printed) =>
-  printed.split('\n').filter((line) => /\d (passed|violated|undecided)\b.* m?s /.test(line));
+  printed.split('\n').filter((line) => /\d (passed|violated|undecided)\b.* (m?s|-) /.test(line));
 
 /** Runs the command with results whose stall is the seed, and whose calls take the seed's time too. */
 async function withFakeRuns(args, env = testMachine(), onRun = () => {}) {
@@ -314,6 +314,18 @@ it('two files differ in their settings, and not in their layout', () => {
   const other = parse('b.yaml', `cluster: {replicas: 5}\n${SMALL.replace('1200ms', '1s')}`);
   expect(differencesOf(other, parse('a.yaml', SMALL))).toEqual([
     'cluster.replicas is 5 instead of 3',
-    'timeline.0.forMs is 1000 instead of 1200',
+    'timeline.0.for is 1s instead of 1200ms',
+  ]);
+  const first = parse('a.yaml', 'duration: 1m\ntimeline: [{at: 1s, crash: leader}, {at: 2s, pause: n1}]');
+  const same = `name: same\nduration: 60s\ncluster: {replicas: 3}
+timeline: [{at: 2s, pause: n1}, {at: 1000ms, crash: {on: leader}}]`;
+  expect(differencesOf(parse('b.yaml', same), first)).toEqual([]);
+  const changed = `duration: 60s\ncluster: {heartbeat: 50ms}\nnetwork: {loss: 5%}
+timeline: [{at: 1000ms, crash: {on: leader, power: true}}]`;
+  expect(differencesOf(parse('b.yaml', changed), first)).toEqual([
+    'cluster.heartbeat is 50ms instead of 100ms',
+    'network.loss is 5% instead of 0%',
+    'timeline.0.crash is {on: leader, power: true} instead of leader',
+    'timeline.1 is not set instead of {at: 2s, pause: n1}',
   ]);
 });
