@@ -4,6 +4,7 @@ import type { ServiceGroup } from '../../src/service/options.ts';
 import { formatCounted } from '../../src/tooling/quantities.ts';
 import { ownLineOf } from '../sandbox/call-site.ts';
 import { inspectContent } from '../support/revealed.ts';
+import { classesNamed, classesOfError, classesOfResult, type OutcomeClasses } from './outcome-classes.ts';
 import { mayHaveArrived } from './outside/network-errors.ts';
 
 /** A call as the application wrote it. */
@@ -14,6 +15,8 @@ export interface Invocation {
   readonly shape: string;
   /** Equal for the calls from one place in the code. Faults aim at sites. */
   readonly site: string;
+  /** The name of a definition's command or query. */
+  readonly handler?: string;
   /** The keys, tables or URLs that the call touches. */
   readonly data: readonly string[];
   /** The name of the lock that the call requests or, as a callback, holds. */
@@ -38,6 +41,8 @@ export interface Call extends Invocation {
   outcome: {
     readonly kind: 'ok' | 'failed' | 'unknown';
     readonly text: string;
+    /** Absent if the call's process has ended. */
+    readonly classes?: OutcomeClasses;
     readonly atMs: number;
   } | null;
 }
@@ -56,7 +61,8 @@ export function isInJobRetry({ attempt = 1, parent }: Call): boolean {
   return attempt > 1 || (parent !== undefined && isInJobRetry(parent));
 }
 
-export function outcomeOf({ role, shape }: Call, result: unknown, atMs: number): Call['outcome'] {
+export function outcomeOf(call: Call, result: unknown, atMs: number): Call['outcome'] {
+  const { role, shape } = call;
   // The result may be that of `expect`, which throws when a property that it lacks is read.
   const [value, rows, columns, rowsAffected, status, headers] = [
     'value',
@@ -70,22 +76,42 @@ export function outcomeOf({ role, shape }: Call, result: unknown, atMs: number):
     return {
       kind: status >= 500 || status === 429 ? 'failed' : 'ok',
       text: `returned status ${status}`,
+      classes: classesNamed(`status ${status}`),
       atMs,
     };
   if (columns?.length === 0)
-    return { kind: 'ok', text: `changed ${formatCounted(rowsAffected, 'row')}`, atMs };
+    return {
+      kind: 'ok',
+      text: `changed ${formatCounted(rowsAffected, 'row')}`,
+      classes: classesOfResult(rowsAffected, false),
+      atMs,
+    };
   const isPlain = result === undefined || shape.startsWith('sql.transaction');
-  return { kind: 'ok', text: isPlain ? 'returned' : `returned ${brief(value ?? rows ?? result)}`, atMs };
+  const text = isPlain ? 'returned' : `returned ${brief(value ?? rows ?? result)}`;
+  return { ...classify(call, columns === undefined ? result : rows), text, atMs };
+}
+
+function classify(
+  { role, shape, handler }: Call,
+  result: unknown,
+): { kind: 'ok' | 'failed'; classes: OutcomeClasses } {
+  // A definition's query answers with an `Outcome`, which can hold a refusal.
+  const isWrapped = handler !== undefined && role === 'read' && Array.isArray(result);
+  if (isWrapped && result[0] === 0)
+    return { kind: 'failed', classes: classesOfError('CommandRefused', Object(result[2]).reason) };
+  const hasWords = role === 'outside' || shape.startsWith('machine.');
+  return { kind: 'ok', classes: classesOfResult(isWrapped ? result[1] : result, hasWords) };
 }
 
 export function failureOf(error: unknown, atMs: number): Call['outcome'] {
-  const { name = 'an error', outcomeKnown, cause, code = cause?.code } = Object(error);
+  const { name = 'an error', outcomeKnown, cause, details, code = cause?.code } = Object(error);
   const isUnknown = outcomeKnown === false || mayHaveArrived(code) || name === 'TimeoutError';
   const why =
     cause === undefined || name !== 'TypeError' ? '' : ` because of ${brief(code ?? messageOf(cause))}`;
   return {
     kind: isUnknown ? 'unknown' : 'failed',
     text: `threw ${name}: ${brief(messageOf(error))}${why}`,
+    classes: classesOfError(name, details?.reason ?? code),
     atMs,
   };
 }

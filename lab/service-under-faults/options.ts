@@ -75,6 +75,8 @@ export interface ServiceUnderFaultsOptions<World, Value = unknown> extends Relea
   readonly instances?: number | undefined;
   /** The kinds of fault to inject. Default: all kinds. */
   readonly faults?: readonly ServiceFaultKind[] | undefined;
+  /** The calls that may fail in every run, by the names that `TestUndecided` gives them. Default: none. */
+  readonly gaps?: readonly string[] | undefined;
   /** The simulated time within which the faults of a run begin, except in a series of faults. Default: 15,000. */
   readonly durationMs?: number | undefined;
   /**
@@ -91,7 +93,7 @@ export interface ServiceUnderFaultsOptions<World, Value = unknown> extends Relea
    * meet its `expect`. With `rounds`, full rounds of the timeline's kinds of fault follow.
    */
   readonly scenario?: Scenario | undefined;
-  /** The same seed gives the same runs. Default: a new seed for each call. */
+  /** The same seed gives the same runs. Default: the seed of `fc.configureGlobal`, or else a new one for each call. */
   readonly seed?: number | undefined;
   /** The string with which a failure's message reproduces it. One of another release causes a warning if it passes. */
   readonly replay?: string | undefined;
@@ -149,6 +151,7 @@ const table: OptionTable<AnyOptions> = {
     `a list of ${faultKinds.join(', ')}`,
     (kinds) => Array.isArray(kinds) && kinds.every((kind) => faultKinds.includes(kind)),
   ),
+  gaps: expecting('a list of names', (names) => Array.isArray(names) && names.every(isText)),
   durationMs: anInteger(1000, 2 ** 31),
   timeMs: aPositiveInteger,
   rounds: anInteger(1, 1000),

@@ -9,6 +9,7 @@ import type { Scenario } from '../scenario/scenario.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Call } from './calls.ts';
 import type { ServiceFaultKind } from './options.ts';
+import { groupByOutcome } from './outcome-classes.ts';
 
 export type Edge = 'before' | 'during' | 'after';
 
@@ -34,7 +35,14 @@ export interface PlannedFault {
     | undefined;
   /** The fault occurs at the first call of the site that has at least this ordinal and time, or else at a time. */
   readonly trigger:
-    | { readonly site: string; readonly ordinal: number; readonly edge: Edge; readonly fromMs?: number }
+    | {
+        readonly site: string;
+        readonly ordinal: number;
+        readonly edge: Edge;
+        readonly fromMs?: number;
+        /** The class of outcome that the call has. Before the call has ended, only the survey can tell: see `needsSurveySeed`. */
+        readonly outcome?: string | undefined;
+      }
     | { readonly atMs: number };
   readonly forMs: number;
 }
@@ -69,9 +77,12 @@ export interface Survey {
 
 type Injection = readonly [ServiceFaultKind, Edge, PlannedFault['variant']?];
 
-/** One injection at one call site. A full round has each target once. */
+/** One injection at one call site, or at one class of its outcomes. A full round has each target once. */
 interface Target {
   readonly site: string;
+  readonly outcome?: string;
+  /** The calls of the survey at which the injection can aim. */
+  readonly calls: readonly Call[];
   readonly injection: Injection;
   readonly weight: number;
 }
@@ -131,6 +142,8 @@ const OTHER_INJECTIONS: readonly Injection[] = [
   ['deploy', 'during'],
   ['slow-request', 'before'],
 ];
+/** A write with several classes of outcome decides something, and its caller may act on that decision too late. */
+const AFTER_DECISION: Injection = ['pause', 'after'];
 const OTHERS_PER_RUN = 3;
 const EDGES: readonly Edge[] = ['before', 'during', 'after'];
 /** A run with a pair of faults has this many injections from the list, and half of the runs also have an arbitrary fault. */
@@ -160,20 +173,37 @@ export class Planner {
       this.#callsBySite.get(call.site)?.push(call);
     }
     this.#kinds = kinds.filter((kind) => !isRequestFault(kind) || this.#sitesFor(kind).length > 0);
-    for (const [site, [first]] of this.#callsBySite) {
-      const call = first as Call;
+    for (const [site, calls] of this.#callsBySite) {
+      const call = calls[0] as Call;
+      const outcomes = groupByOutcome(
+        calls.filter(({ outcome }) => outcome !== null && outcome.atMs <= toMs),
+      );
       const weight = call.role === 'read' || call.role === 'callback' ? 1 : 4;
       // No fault can follow a call that never ends, such as the callback of a lock that is held for good.
       const ends = call.outcome !== null && call.outcome.atMs <= toMs;
       const targetsOf = (injections: readonly Injection[]): Target[] =>
         injections
           .filter(([kind]) => kinds.includes(kind) && suits(kind, call))
-          .map(([kind, edge, variant]) => ({
-            site,
-            weight,
-            injection: [kind, edge === 'after' && !ends ? 'during' : edge, variant],
-          }));
-      const typical = INJECTIONS[call.role];
+          .flatMap(([kind, edge, variant]): Target[] =>
+            outcomes.size > 1 && followsOutcome(kind, edge, call)
+              ? [...outcomes].map(([outcome, some]) => ({
+                  site,
+                  weight,
+                  outcome,
+                  calls: some,
+                  injection: [kind, edge, variant],
+                }))
+              : [
+                  {
+                    site,
+                    weight,
+                    calls,
+                    injection: [kind, edge === 'after' && !ends ? 'during' : edge, variant],
+                  },
+                ],
+          );
+      const decides = outcomes.size > 1 && call.role === 'write';
+      const typical = [...INJECTIONS[call.role], ...(decides ? [AFTER_DECISION] : [])];
       this.#typical.push(...targetsOf(typical));
       this.#others.push(
         ...targetsOf(
@@ -194,7 +224,9 @@ export class Planner {
 
   /** The names of the targets of a full round. See `targetOf`. */
   get targets(): string[] {
-    return [...this.#typical, ...this.#others].map(({ site, injection }) => nameOf(site, injection));
+    return [...this.#typical, ...this.#others].map(({ site, injection, outcome }) =>
+      nameOf(site, injection, outcome),
+    );
   }
 
   /** Plans a run with combined faults. Pairs and series take turns. The result depends only on the survey, the seed and `run`. */
@@ -242,7 +274,7 @@ export class Planner {
    * Plans the run for one target, which `step` counts through all full rounds. A typical injection gets the run to itself,
    * because faults hide each other: without a quorum no lease expires, and a crash clears a bad cache.
    *
-   * @param isMakeUp - Aims at the site's first call, with no other fault. A run with the survey's seed must reach that.
+   * @param isMakeUp - Aims at the target's first call, with no other fault. A run with the survey's seed must reach that.
    */
   faultsOfStep(step: number, isMakeUp: boolean): PlannedFault[] {
     const length = this.#typical.length + this.#others.length;
@@ -253,15 +285,21 @@ export class Planner {
       .slice(from, from + (isMakeUp || from < this.#typical.length ? 1 : OTHERS_PER_RUN))
       .map((target, id) => {
         const fault = this.#faultFor(random, target);
-        return { ...fault, id, ...(isMakeUp && { trigger: { ...fault.trigger, ordinal: 0 } }) };
+        const { ordinal } = target.calls[0] as Call;
+        return { ...fault, id, ...(isMakeUp && { trigger: { ...fault.trigger, ordinal } }) };
       });
   }
 
   #faultFor(
     random: SimulatedRandom,
-    { site, injection: [kind, edge, variant] }: Target,
+    { site, outcome, calls, injection: [kind, edge, variant] }: Target,
   ): Omit<PlannedFault, 'id'> {
-    return { kind, variant, trigger: this.#aim(random, site, edge), forMs: this.#long(random) };
+    return {
+      kind,
+      variant,
+      trigger: { ...this.#aim(random, site, edge, calls), outcome },
+      forMs: this.#long(random),
+    };
   }
 
   #sitesFor(kind: ServiceFaultKind): string[] {
@@ -280,8 +318,12 @@ export class Planner {
   }
 
   /** Prefers early calls, because the application makes fewer calls under faults than in the survey. */
-  #aim(random: SimulatedRandom, site: string, edge: Edge): PlannedFault['trigger'] {
-    const calls = this.#callsBySite.get(site) as Call[];
+  #aim(
+    random: SimulatedRandom,
+    site: string,
+    edge: Edge,
+    calls: readonly Call[] = this.#callsBySite.get(site) as Call[],
+  ): Extract<PlannedFault['trigger'], { site: string }> {
     return { site, edge, ordinal: Math.min(pick(random, calls).ordinal, pick(random, calls).ordinal) };
   }
 
@@ -294,11 +336,22 @@ function suits(kind: ServiceFaultKind, { role }: Call): boolean {
   return !isRequestFault(kind) || INJECTIONS[role].some(([one]) => one === kind);
 }
 
-const nameOf = (site: string, [kind, edge, variant]: Injection): string => [kind, edge, variant, site].join();
+/** Whether a fault strikes once the outcome is decided. The lost answer of a read hides no effect. */
+function followsOutcome(kind: ServiceFaultKind, edge: Edge, { role }: Call): boolean {
+  return edge === 'after' || (kind === 'lost-answer' && role !== 'read' && role !== 'callback');
+}
+
+/** Whether a fault begins before the outcome at which it aims. It is sure to meet that only as the first fault of a run that repeats the survey. */
+export function needsSurveySeed({ trigger }: PlannedFault): boolean {
+  return 'site' in trigger && trigger.outcome !== undefined && trigger.edge !== 'after';
+}
+
+const nameOf = (site: string, [kind, edge, variant]: Injection, outcome: string | undefined): string =>
+  [kind, edge, variant, outcome, site].join();
 
 /** Names the target that a fault covers. */
 export function targetOf({ kind, variant, trigger }: PlannedFault): string {
-  return 'site' in trigger ? nameOf(trigger.site, [kind, trigger.edge, variant]) : '';
+  return 'site' in trigger ? nameOf(trigger.site, [kind, trigger.edge, variant], trigger.outcome) : '';
 }
 
 export const pick = <Item>(random: SimulatedRandom, items: readonly Item[]): Item =>

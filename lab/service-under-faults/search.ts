@@ -5,7 +5,15 @@ import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { ApplicationRun, type RunSettings } from './application-run.ts';
 import { type Call, describeCall } from './calls.ts';
 import { type AnyOptions, DURATION_MS, faultKinds, isPath } from './options.ts';
-import { JOB_LEAD_MS, type PlannedFault, Planner, type RunPlan, targetOf, type Window } from './plan.ts';
+import {
+  JOB_LEAD_MS,
+  needsSurveySeed,
+  type PlannedFault,
+  Planner,
+  type RunPlan,
+  targetOf,
+  type Window,
+} from './plan.ts';
 import { EPOCH_MS, type RunContext } from './run-context.ts';
 
 /** A failure with at most this many faults is simple enough to report. */
@@ -16,6 +24,12 @@ const FIRST_OF_ROUNDS = 1_000_000;
 /** A full round ends with this many runs of combined faults for each window. */
 const COMBINED_PER_ROUND = 8;
 
+interface FailingCall {
+  /** The name by which the option `gaps` declares the call. */
+  readonly name: string;
+  readonly message: string;
+}
+
 /** The runs of one seed. Those of the survey have the number 0, and those with combined faults count from 1. */
 export class Search {
   readonly #options: AnyOptions;
@@ -23,6 +37,8 @@ export class Search {
   readonly #planners: Planner[] = [];
   /** The last round in which each target was covered. */
   readonly #covered = new Map<string, number>();
+  /** The shapes of the calls that have succeeded in any run. */
+  readonly #working = new Set<string>();
   #round = 0;
   /** The number of runs with combined faults that have passed. */
   #combined = 0;
@@ -59,9 +75,16 @@ export class Search {
   }
 
   /** Call it with each run that has passed, before taking the next plan. */
-  cover({ faults, plan }: RunContext): void {
+  cover({ faults, plan, calls }: RunContext): void {
+    this.#noteSuccesses(calls);
     if (plan.number > 0 && plan.number < FIRST_OF_ROUNDS) this.#combined += 1;
-    for (const { planned } of faults) if (planned !== null) this.#covered.set(targetOf(planned), this.#round);
+    for (const { planned } of faults)
+      if (planned !== null && (plan.number >= FIRST_OF_ROUNDS || !needsSurveySeed(planned)))
+        this.#covered.set(targetOf(planned), this.#round);
+  }
+
+  #noteSuccesses(calls: readonly Call[]): void {
+    for (const { outcome, shape } of calls) if (outcome?.kind === 'ok') this.#working.add(shape);
   }
 
   /** Yields the plans of full rounds. With only `runs`, it yields combined faults, because they find more in a few runs. */
@@ -113,10 +136,9 @@ export class Search {
     return differenceBetween(first, (await this.execute(first.plan)).context);
   }
 
-  /** Describes each kind of call that only failed in the survey. A job's retries or a `catch` would hide that. */
-  findFailingCalls(): string[] {
-    const calls = this.#surveyed.flatMap((run) => run.calls);
-    const working = new Set(calls.filter(({ outcome }) => outcome?.kind === 'ok').map(({ shape }) => shape));
+  /** Returns each kind of call that failed in the survey, and has succeeded in no run. A job's retries or a `catch` would hide that. */
+  findFailingCalls(): FailingCall[] {
+    const working = this.#working;
     // A call that waits until the end of the run is aborted then, which is no failure.
     const failed = this.#surveyed.flatMap(({ calls, plan }) =>
       calls.filter(
@@ -124,9 +146,10 @@ export class Search {
       ),
     );
     const examples = new Map(failed.map((call) => [call.shape, call]));
-    return [...examples.values()].map(
-      (call) => `a call never succeeded, even without faults: ${describeCall(call)}`,
-    );
+    return [...examples.values()].map((call) => ({
+      name: call.handler ?? call.shape,
+      message: `a call never succeeded, even without faults: ${describeCall(call)}`,
+    }));
   }
 
   planOf(number: number): RunPlan {
@@ -139,7 +162,8 @@ export class Search {
     }
     const isMakeUp = index % 2 === 1;
     const faults = planner.faultsOfStep(Math.floor(index / 2), isMakeUp);
-    return { ...this.#planWith(isMakeUp ? 0 : number, planner.window, faults), number };
+    const repeatsSurvey = isMakeUp || faults.some(needsSurveySeed);
+    return { ...this.#planWith(repeatsSurvey ? 0 : number, planner.window, faults), number };
   }
 
   execute(plan: RunPlan, settings?: RunSettings): Promise<ApplicationRun> {
@@ -199,6 +223,7 @@ export class Search {
     const survey = { window: run.plan.window, calls: run.calls, outlastMs: run.outlastMs };
     this.#planners.push(new Planner(survey, kinds, this.#random.stream(`plans ${this.#planners.length}`)));
     this.#surveyed.push(run);
+    this.#noteSuccesses(run.calls);
     return null;
   }
 }

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { messageOf } from '../../src/platform/thrown-value.ts';
 import { formatCounted } from '../../src/tooling/quantities.ts';
 import { NotSimulated } from '../sandbox/application/refusal.ts';
@@ -6,7 +7,7 @@ import { realNow } from '../sandbox/real-clock.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { defaultSeed } from '../support/default-seed.ts';
 import { warnOfOtherRelease } from '../support/replay-release.ts';
-import { outOfTime } from '../support/undecided.ts';
+import { outOfTime, TestUndecided } from '../support/undecided.ts';
 import { ApplicationAtFault } from './errors.ts';
 import { describeFailure } from './explanation/describe-failure.ts';
 import { FailurePage } from './explanation/failure-page.ts';
@@ -28,7 +29,7 @@ import { differenceBetween, Search, signatureOf } from './search.ts';
  *
  * @typeParam Value - The type of the values in the key-value store.
  * @throws ApplicationAtFault with the fewest faults that cause the failure, and the way to repeat it.
- * @throws TestUndecided if `timeMs` is too short for one full round.
+ * @throws TestUndecided if `timeMs` is too short for one full round, or if a call never succeeds and `gaps` does not name it.
  * @throws InvalidOptions
  */
 export async function serviceUnderFaults<World = undefined, Value = unknown>(
@@ -73,6 +74,7 @@ class ApplicationTest {
     const warnings = scenario === undefined ? [] : await this.#playTimeline(scenario);
     if (this.#replayed !== null) warnings.push(...(await this.#replay(this.#replayed)));
     else if (scenario === undefined || rounds !== undefined) warnings.push(...(await this.#explore()));
+    if (this.#replayed === null) this.#checkGaps();
     const { coverage } = this.#search;
     return {
       seed: this.#seed,
@@ -80,6 +82,18 @@ class ApplicationTest {
       ...(coverage !== null && { coverage }),
       ...(warnings.length > 0 && { warnings }),
     };
+  }
+
+  #checkGaps(): void {
+    const gaps = this.#search.findFailingCalls().filter(({ name }) => !this.#options.gaps?.includes(name));
+    if (gaps.length === 0) return;
+    throw new TestUndecided(
+      [
+        `serviceUnderFaults is undecided with seed ${this.#seed}, because it has not tested every call:`,
+        ...gaps.map(({ message }) => `  ${message}`),
+        `If that is intended, add the option gaps: [${gaps.map(({ name }) => inspect(name)).join(', ')}]`,
+      ].join('\n'),
+    );
   }
 
   /** Each run has the next seed. Returns the warnings. */
@@ -128,11 +142,7 @@ class ApplicationTest {
       if (wasCancelled) break;
       this.#count(context);
     }
-    return [
-      ...(nondeterminism === null ? [] : [nondeterminism]),
-      ...search.findFailingCalls(),
-      ...this.#shortfalls(),
-    ];
+    return [...(nondeterminism === null ? [] : [nondeterminism]), ...this.#shortfalls()];
   }
 
   /** A run in which the faults kept the application from doing anything has shown nothing. */

@@ -89,7 +89,7 @@ class ApplicationPlay {
     const timeline = await this.#playTimeline();
     if (timeline.context.failure !== null) return this.#reportTimeline(timeline, []);
     const kinds = this.#options.faults?.join(', ');
-    const notes = search.findFailingCalls();
+    const notes = search.findFailingCalls().map(({ message }) => message);
     let runs = 0;
     for (const plan of search.coverage === null ? [] : search.plans()) {
       const { context } = await this.#execute(plan);

@@ -1,3 +1,4 @@
+import { isEnvelope } from '../../../src/definition/envelope.ts';
 import { roleOf } from '../../../src/sqlite/database/protocol/statements.ts';
 import type { FetchArguments } from '../../sandbox/application/fetch.ts';
 import { applicationFrames, captureStack } from '../../sandbox/call-site.ts';
@@ -16,9 +17,13 @@ export function invocationOf(
 ): Invocation {
   if (/^(sql|transaction)\.(execute|batch|migrate|query)/.test(method)) return invocationOfSql(method, given);
   const [subject] = given;
-  const { type, kind, op, prefix } = Object(subject);
-  const name: string = [subject, type, kind, op, prefix].find((one) => typeof one === 'string') ?? '';
-  const shape = shapeOf(method, name);
+  const { type, kind, op, action, command, prefix, 0: first } = Object(subject);
+  const isOfMachine = method.startsWith('machine.');
+  const names = [subject, type, kind, op, prefix, ...(isOfMachine ? [action, command, first] : [])];
+  const name: string = names.find((one) => typeof one === 'string') ?? '';
+  // One line may dispatch every command, so the command's name is part of the site.
+  const handler = isOfMachine && isEnvelope(subject) ? subject[1] : undefined;
+  const shape = handler === undefined ? shapeOf(method, name) : `${method} ${handler}`;
   const frames = applicationFrames();
   // A key or the name of a lock is data, and the same line may use thousands of them.
   const isKeyed = /^(kv|locks|elections)\./.test(method) && frames !== '';
@@ -33,6 +38,7 @@ export function invocationOf(
     data: [part === 'machine' ? part : `${part} ${name}`],
     role,
     stack: captureStack(),
+    ...(handler !== undefined && { handler }),
     ...(method === 'locks.request' && { lock: name }),
   };
 }

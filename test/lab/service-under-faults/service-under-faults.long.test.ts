@@ -138,8 +138,8 @@ it.each<[string, (cluster: Service, signal: AbortSignal) => unknown]>([
   });
 });
 
-it('a warning names a job that always throws, although its calls succeed', async () => {
-  const { warnings } = await serviceUnderFaults({
+it('a job that always throws leaves the test undecided, unless `gaps` names it', async () => {
+  const options = {
     ...SMALL,
     durationMs: 8000,
     app: ({ jobs, kv }) =>
@@ -147,8 +147,15 @@ it('a warning names a job that always throws, although its calls succeed', async
         await kv.get('key');
         throw new Error('no such template');
       }),
+  };
+  await expect(serviceUnderFaults(options)).rejects.toMatchObject({
+    name: 'TestUndecided',
+    message: expect.stringMatching(
+      /never succeeded.*'report'.*no such template.*\n.*gaps: \['callback jobs.schedule report'\]/,
+    ),
   });
-  expect(warnings).toEqual([expect.stringMatching(/never succeeded.*'report'.*no such template/)]);
+  const report = await serviceUnderFaults({ ...options, gaps: ['callback jobs.schedule report'] });
+  expect(report.warnings).toBeUndefined();
 });
 
 it('the check waits for the calls that a listener of the signal makes', async () => {
