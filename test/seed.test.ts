@@ -17,6 +17,20 @@ it('fast-check, underFaults and simulate use the seed of the run', async () => {
 
 it("a user's tests get a new seed each time", () => {
   vi.stubEnv('KONTIKI_LAB_SEED', undefined);
-  onTestFinished(() => void vi.unstubAllEnvs());
+  fc.resetConfigureGlobal();
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    fc.configureGlobal({ seed });
+  });
   expect(new Set([defaultSeed(), defaultSeed(), defaultSeed()]).size).toBeGreaterThan(1);
+});
+
+it("fast-check's global seed applies unless the options have a seed", async () => {
+  onTestFinished(() => fc.configureGlobal({ seed }));
+  const options = { stateMachine, commands: fc.nat(), runs: 0 };
+  fc.configureGlobal({ seed: 42 });
+  expect(await underFaults(options)).toMatchObject({ seed: 42 });
+  expect(await underFaults({ ...options, seed: 7 })).toMatchObject({ seed: 7 });
+  fc.configureGlobal({ seed: -5 });
+  expect(defaultSeed()).toBe(2 ** 31 - 5);
 });

@@ -71,8 +71,8 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
   /** The number of simulated clusters, however long they take. Each beyond the third adds 50 sequences. Default: 3. */
   readonly runs?: number;
   /**
-   * The random seed. The same seed generates the same tests. Default: a new seed for each call, which is
-   * reported on failure.
+   * The random seed. The same seed generates the same tests. Default: the seed of `fc.configureGlobal`, or a new one
+   * for each call. A failure reports it.
    */
   readonly seed?: number;
   /** The number of replicas in each cluster. Default: 3. */
