@@ -4,7 +4,7 @@ import type * as fc from 'fast-check';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { DeferredCall } from './calls/drawn-call.ts';
 import type { Subject } from './instance/subject.ts';
-import { sourcesOf } from './sample.ts';
+import { type Source, sourcesOf } from './sample.ts';
 import { drawPauses, type Pause } from './timers/pauses.ts';
 
 /** The state machine under test, and the arbitraries for its calls. */
@@ -33,7 +33,7 @@ const ATTEMPTS_MAX = 30;
 export class Draws {
   readonly random: SimulatedRandom;
   readonly #arbitraries: Arbitraries;
-  readonly #source: fc.Random;
+  readonly #source: Source;
   readonly #biasFactor: number | undefined;
   readonly #hasAllKinds: boolean;
   readonly #isKept = new Map<string, boolean>();
@@ -51,7 +51,7 @@ export class Draws {
 
   command(): fc.Value<unknown> {
     for (let attempt = 1; ; attempt += 1) {
-      const drawn = this.#arbitraries.commands.generate(this.#source, this.#biasFactor);
+      const drawn = this.#source.draw(this.#arbitraries.commands, this.#biasFactor, 'commands');
       if (this.#hasAllKinds || attempt === ATTEMPTS_MAX || this.#keeps(drawn.value)) return drawn;
     }
   }
@@ -60,7 +60,7 @@ export class Draws {
   queries(count: number): fc.Value<unknown>[] {
     const { queries } = this.#arbitraries;
     if (queries === null) return [];
-    return Array.from({ length: count }, () => queries.generate(this.#source, this.#biasFactor));
+    return Array.from({ length: count }, () => this.#source.draw(queries, this.#biasFactor, 'queries'));
   }
 
   pause(): Pause {
@@ -77,7 +77,7 @@ export class Draws {
   }
 }
 
-function handlerOf(call: unknown): string {
+export function handlerOf(call: unknown): string {
   return call instanceof DeferredCall ? call.source.name : String(Object(call)[1]);
 }
 

@@ -39,7 +39,7 @@ export class CallGenerators {
   callsOf(section: Section, generators: object): fc.Arbitrary<unknown> {
     return fc.oneof(
       ...Object.entries(generators).map(([name, inputs]) =>
-        this.#callsTo(section, name, new NotedInputs(inputs)),
+        this.#callsTo(section, name, new NotedInputs(inputs, `${section}.${name}`)),
       ),
     );
   }

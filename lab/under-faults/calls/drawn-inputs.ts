@@ -1,6 +1,7 @@
 // Remembers what fast-check has drawn for each call of a definition, for the fingerprint of a replay string. The call itself
 // does not show that: its schema may have added a random default, or its input may be a function of the tables.
 import * as fc from 'fast-check';
+import { Source } from '../sample.ts';
 
 const inputsOfCalls = new WeakMap<object, unknown>();
 /** The context in which fast-check has generated each function. */
@@ -22,14 +23,20 @@ export function drawnValuesOf(call: unknown): unknown {
 /** Generates and shrinks exactly as another arbitrary does, and notes the context of each function that it yields. */
 export class NotedInputs extends fc.Arbitrary<unknown> {
   readonly #inputs: fc.Arbitrary<unknown>;
+  readonly #option: string;
 
-  constructor(inputs: fc.Arbitrary<unknown>) {
+  constructor(inputs: fc.Arbitrary<unknown>, option: string) {
     super();
+    this.#option = option;
     this.#inputs = inputs;
   }
 
   generate(random: fc.Random, biasFactor: number | undefined): fc.Value<unknown> {
-    return noted(this.#inputs.generate(random, biasFactor));
+    return noted(
+      random instanceof Source
+        ? random.drawInput(this.#inputs, biasFactor, this.#option)
+        : this.#inputs.generate(random, biasFactor),
+    );
   }
 
   canShrinkWithoutContext(value: unknown): value is unknown {

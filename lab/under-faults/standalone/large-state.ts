@@ -6,12 +6,14 @@ import { Instance } from '../instance/instance.ts';
 import { createModelCheck, describeCommand } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
 import { sample } from '../sample.ts';
+import { drawBursts, type GrowthStep, rowCountOf } from './bursts.ts';
 import { FirstRun } from './first-run.ts';
+import { InvariantWork } from './invariant-work.ts';
 import { relatedQueries } from './related-queries.ts';
 import { lateSnapshotAdvice } from './snapshot-checks.ts';
 import { haveDifferentPrivateStates } from './snapshot-walk.ts';
 import { failNondeterministic } from './standalone-trial.ts';
-import type { Trial, TrialStep } from './trial.ts';
+import type { Trial } from './trial.ts';
 import { type View, Views } from './views.ts';
 
 /**
@@ -26,7 +28,7 @@ const TAIL_SHARE = 0.05;
 /** That fraction if the restore has changed the private state. */
 const SUSPECT_TAIL_SHARE = 0.3;
 export const QUERIES = 20;
-/** Each stretch of this many commands leaves out other kinds of command, and the invariant is checked after it. */
+/** Each stretch of this many commands leaves out other kinds of command. */
 export const STRETCH = 250;
 /** The growth ends once the commands and results add up to this size. A result may show the whole state. */
 export const GROWTH_BYTES_MAX = 2_000_000;
@@ -38,7 +40,10 @@ export const GROWTH_BYTES_MAX = 2_000_000;
  */
 export class LargeStateRun {
   readonly #subject: Subject;
-  readonly #source: Generator<TrialStep, never>;
+  readonly #source: Generator<GrowthStep, never, number>;
+  readonly #work: InvariantWork;
+  /** Whether the last command may have deleted the rows of a burst. */
+  #endsBurst = false;
   readonly #queryArbitrary: fc.Arbitrary<unknown> | null;
   #queries: unknown[];
   readonly #run: FirstRun;
@@ -52,6 +57,7 @@ export class LargeStateRun {
     const { subject, queries } = arbitraries;
     this.#subject = subject;
     this.#source = draw(arbitraries, seed);
+    this.#work = new InvariantWork(STRETCH);
     this.#queries = queries === null ? [] : sample(queries, QUERIES, seed);
     this.#queryArbitrary = queries;
     this.#run = new FirstRun(subject, { findsCulprit: false });
@@ -89,7 +95,7 @@ export class LargeStateRun {
     while (this.#snapshotAfter < count && this.#subject.bytesHandled < bytesMax && mayGrow()) {
       this.#snapshotAfter += 1;
       await this.#applyNext();
-      if (this.#snapshotAfter % STRETCH === 0) await this.#checkInvariant();
+      await this.#checkIfDue();
     }
     await this.#checkInvariant();
     const queries = await Promise.all(this.#queries.map((query) => this.#original.resolve(query)));
@@ -104,7 +110,8 @@ export class LargeStateRun {
 
   /** Returns null if the command is skipped. */
   async #applyNext(): Promise<{ readonly bytes: Uint8Array; readonly text: string } | null> {
-    const [command, pause] = this.#source.next().value;
+    const [command, pause, endsBurst = false] = this.#source.next(rowCountOf(this.#original.machine)).value;
+    this.#endsBurst = endsBurst;
     this.#commands.push(command);
     const bytes = await this.#run.next(command, pause);
     if (bytes === null) return null;
@@ -114,6 +121,11 @@ export class LargeStateRun {
     this.#checkAgainstModel(bytes, text);
     this.#results.push(text);
     return { bytes, text };
+  }
+
+  #checkIfDue(): Promise<void> {
+    const check = (): Promise<void> => this.#checkInvariant();
+    return this.#work.checkIfDue(this.#original.machine, this.#commands.length, this.#endsBurst, check);
   }
 
   async #checkInvariant(): Promise<void> {
@@ -160,6 +172,7 @@ export class LargeStateRun {
     while (this.#commands.length < count) {
       const applied = await this.#applyNext();
       if (applied === null) continue;
+      await this.#checkIfDue();
       const { bytes, text } = applied;
       const [found, again] = [await restored.attempt(bytes), await control.attempt(bytes)];
       if (found.text === text && again.text === text) continue;
@@ -208,17 +221,18 @@ export function largeTrial(arbitraries: Arbitraries, seed: number, count: number
   const source = draw(arbitraries, seed);
   return {
     seed,
-    commands: Array.from({ length: Math.ceil(count * (1 + TAIL_SHARE)) }, () => source.next().value[0]),
+    commands: Array.from({ length: Math.ceil(count * (1 + TAIL_SHARE)) }, () => source.next(0).value[0]),
     pauses: [],
     snapshotAfter: count,
     queries: queries === null ? [] : sample(queries, QUERIES, seed),
   };
 }
 
-/** Yields the commands of a large state, with their pauses. */
-export function* draw(arbitraries: Arbitraries, seed: number): Generator<TrialStep, never> {
+/** Yields the commands of a large state, with their pauses. Pass `next` the number of rows that the state has. */
+export function* draw(arbitraries: Arbitraries, seed: number): Generator<GrowthStep, never, number> {
   for (let stretch = 0; ; stretch += 1) {
     const draws = new Draws(arbitraries, seed, `stretch ${stretch}`, { isUnbiased: true });
     for (let count = 0; count < STRETCH; count += 1) yield [draws.command().value, draws.pause()];
+    if (stretch === 0 && arbitraries.subject.isDefined) yield* drawBursts(arbitraries, seed);
   }
 }

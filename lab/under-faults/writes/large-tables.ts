@@ -1,13 +1,15 @@
 import type { Arbitraries } from '../draws.ts';
 import { type Fault, FaultFound } from '../fault.ts';
 import { sample } from '../sample.ts';
+import { rowCountOf } from '../standalone/bursts.ts';
+import { InvariantWork } from '../standalone/invariant-work.ts';
 import { draw, GROWTH_BYTES_MAX, QUERIES, STRETCH } from '../standalone/large-state.ts';
 import type { Trial } from '../standalone/trial.ts';
 import { StandaloneLog } from './standalone-log.ts';
 
 /**
  * The `LargeStateRun` of a definition with `replicate: 'writes'`. It looks for handlers that fail only on large tables, such
- * as one whose writes outgrow an entry. Reading all rows is slow, so the invariant is checked only after each stretch.
+ * as one whose writes outgrow an entry.
  */
 export class LargeTablesRun {
   readonly #search: Arbitraries;
@@ -38,12 +40,15 @@ export class LargeTablesRun {
       checksEveryEntry: false,
       queries: queries === null ? [] : sample(queries, QUERIES, this.#seed),
     });
+    const work = new InvariantWork(STRETCH);
     const grow = async (): Promise<void> => {
       const bytesMax = subject.bytesHandled + GROWTH_BYTES_MAX;
       while (this.#commands.length < count && subject.bytesHandled < bytesMax && mayGrow()) {
-        const [command, pause] = source.next().value;
+        const [command, pause, endsBurst = false] = source.next(rowCountOf(log.current.machine)).value;
         this.#commands.push(command);
-        const made = await log.call(command, pause);
+        const afterEntry = (): Promise<void> =>
+          work.checkIfDue(log.current.machine, this.#commands.length, endsBurst, () => log.checkInvariant());
+        const made = await log.call(command, pause, afterEntry);
         if (made !== null) subject.count(made.call, made.outcome);
         if (this.#commands.length % STRETCH === 0) await log.check();
       }

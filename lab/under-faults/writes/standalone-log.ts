@@ -95,16 +95,22 @@ export class StandaloneLog {
     });
   }
 
-  /** Runs a command, or returns null if it is skipped. The next replica then leads, and time passes. */
+  /**
+   * Runs a command, or returns null if it is skipped. The next replica then leads, and time passes.
+   *
+   * @param afterEntry - Runs before the time passes, because a timer may repair what the command has broken.
+   */
   async call(
     drawn: unknown,
     pause: Pause,
+    afterEntry?: () => Promise<void>,
   ): Promise<{ readonly call: Uint8Array; readonly outcome: Outcome } | null> {
     const command = await this.current.resolve(drawn);
     if (command === SKIPPED) return null;
     this.#steps.addCommand(command, this.#inWhichCode);
     const call = encode(this.#subject, command);
     const outcome = await (this.#replaysCommands ? this.#replay(call) : this.#run(call));
+    await afterEntry?.();
     this.#replicas.reverse();
     const [{ committed }, count] = [this.#subject, this.#steps.commandCount];
     const elapsedMs =
@@ -139,7 +145,7 @@ export class StandaloneLog {
     for (const { instance } of this.#replicas)
       await instance.applyTimeRecord(position, { elapsedMs, settings });
     if (!this.#replaysCommands) await this.#fireDueTimers();
-    else if (this.#checksEveryEntry) this.#checkInvariant();
+    else if (this.#checksEveryEntry) this.checkInvariant();
   }
 
   /** Lets the pending timers fire after the last command. A date can lie much further ahead than a delay does. */
@@ -189,12 +195,12 @@ export class StandaloneLog {
 
   check(): Promise<void> {
     for (const { instance } of this.#replicas) checkTables(this.#subject, instance);
-    this.#checkInvariant();
+    this.checkInvariant();
     return this.#tryQueries();
   }
 
   /** The invariant must hold whichever code has written the rows. */
-  #checkInvariant(): void {
+  checkInvariant(): void {
     const steps = this.#steps;
     if (steps.isEmpty || this.#version < invariantVersion(this.current.machine)) return;
     const broken = this.#subject.checkInvariant(this.current);

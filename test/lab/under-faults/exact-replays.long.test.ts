@@ -12,10 +12,15 @@ interface Bug {
   readonly limit: number;
   /** Whether the invariant finds a total above the limit. Otherwise the handler throws. */
   readonly isInInvariant?: boolean;
+  /** Whether a query throws instead. A large state notices that only some commands later, and so has a case to shrink. */
+  readonly isInQuery?: boolean;
   readonly needsCluster?: boolean;
 }
 
-function test({ limit, isInInvariant = false, needsCluster = false }: Bug, options: object) {
+function test(
+  { limit, isInInvariant = false, isInQuery = false, needsCluster = false }: Bug,
+  options: object,
+) {
   const stateMachine = defineStateMachine({
     replicate: 'writes',
     tables: { total: cell(0) },
@@ -23,14 +28,25 @@ function test({ limit, isInInvariant = false, needsCluster = false }: Bug, optio
       add(db, amount: number, meta) {
         const isBroken =
           db.total.set(db.total.get() + amount) > limit && (!needsCluster || isInCluster(meta));
-        if (isBroken && !isInInvariant) throw new Error(crypto.randomUUID());
+        if (isBroken && !isInInvariant && !isInQuery) throw new Error(crypto.randomUUID());
       },
     },
-    queries: {},
+    queries: {
+      check(db) {
+        if (db.total.get() > limit) throw new Error('above the limit');
+      },
+    },
   });
   const commands = { add: fc.integer({ min: -30, max: 99 }) };
   const invariant = (db) => !isInInvariant || db.total.get() <= limit;
-  return underFaults({ stateMachine, commands, invariant, runs: 0, ...options }).then(
+  return underFaults({
+    stateMachine,
+    commands,
+    ...(isInQuery && { queries: { check: fc.constant(null) } }),
+    invariant,
+    runs: 0,
+    ...options,
+  }).then(
     () => 'passed',
     ({ message }) => message.replace(/Found after.*?\. /, ''),
   );
@@ -52,7 +68,7 @@ async function cutShort(bug: Bug, options: object): Promise<string> {
 it.each([
   ['a random sequence', { limit: 150 }, { seed: 1 }, /^alone:1:\d+\/t/],
   ['a long sequence', { limit: 900 }, { replay: 'long:1' }, /^long:1\/t[^0]/],
-  ['a large state', { limit: 9000, isInInvariant: true }, { replay: 'large:1:400' }, /^large:1:\d+\/t0#/],
+  ['a large state', { limit: 9000, isInQuery: true }, { replay: 'large:1:400' }, /^large:1:\d+\/t0#/],
   ["a cluster's commands", { limit: 900, isInInvariant: true }, { replay: 'cluster:1' }, /^cluster:1\/t/],
   ['a cluster', { limit: 900, needsCluster: true }, { replay: 'cluster:1' }, /^cluster:1\/c\d/],
 ])('the replay of %s repeats its message, with more time or with less', async (_, bug, options, form) => {
