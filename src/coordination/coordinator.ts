@@ -1,12 +1,15 @@
 import { Buffer } from 'node:buffer';
+import { DEFAULT_CLOCK_DRIFT_MAX_RATIO, DEFAULT_TTL_MS } from '../common/leases/limits.ts';
 import { aLogger, type PlainLogger } from '../common/plain-logger.ts';
+import { unpinned } from '../common/requests/pin.ts';
 import type { ReadOptions, RequestOptions } from '../index.ts';
 import type { CoordinatorMetrics } from '../metrics/coordinator-metrics.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/system/node-clock.ts';
 import { processName } from '../platform/system/node-machine.ts';
 import { checkedText, checkOptions, invalid, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
-import { Connection, type CoordinationCluster, checkCluster, unpinned } from './connection.ts';
+import { Connection, type CoordinationCluster, checkCluster } from './connection.ts';
+import { CoordinatorKeeper } from './coordinator-keeper.ts';
 import { Elections } from './elections.ts';
 import { CoordinationRefused } from './errors.ts';
 import { JOB_STEPS_MAX, JobPacer } from './jobs/job-pacer.ts';
@@ -14,7 +17,6 @@ import { JobRequests } from './jobs/job-requests.ts';
 import type { JobRunner } from './jobs/job-runner.ts';
 import { Jobs } from './jobs/jobs.ts';
 import { KeyValueStore } from './key-value.ts';
-import { LeaseKeeper } from './lease-keeper.ts';
 import { Leases } from './leases.ts';
 import { LockRunner } from './lock-runner.ts';
 import { Locks } from './locks.ts';
@@ -67,7 +69,7 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
   readonly jobs: Jobs;
   readonly #closed = new AbortController();
   readonly #connection: Connection;
-  readonly #keeper: LeaseKeeper;
+  readonly #keeper: CoordinatorKeeper;
   readonly #mirrors: Mirrors;
   readonly #jobRunners = new Map<string, JobRunner>();
   #closing: Promise<void> | null = null;
@@ -79,7 +81,12 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
   constructor(cluster: CoordinationCluster, options: CoordinatorOptions = {}) {
     checkCluster(cluster);
     checkOptions(options, ['ttlMs', 'clockDriftMaxRatio', 'watchersMax', 'owner', 'logger', 'platform']);
-    const { ttlMs = 10_000, clockDriftMaxRatio = 0.05, watchersMax = 10_000, platform } = options;
+    const {
+      ttlMs = DEFAULT_TTL_MS,
+      clockDriftMaxRatio = DEFAULT_CLOCK_DRIFT_MAX_RATIO,
+      watchersMax = 10_000,
+      platform,
+    } = options;
     if (!Number.isInteger(ttlMs) || ttlMs < LIMITS.ttlMinMs || ttlMs > LIMITS.ttlMaxMs)
       invalid(`ttlMs: expected an integer from ${LIMITS.ttlMinMs} to ${LIMITS.ttlMaxMs}`);
     if (!(Number.isFinite(clockDriftMaxRatio) && clockDriftMaxRatio >= 0 && clockDriftMaxRatio <= 0.25))
@@ -95,7 +102,7 @@ export class Coordinator<Value = unknown> implements AsyncDisposable {
       : aLogger('info', 'warn', 'error')('logger', logger, options))
       invalid(problem);
     this.#connection = new Connection(cluster, platform?.clock ?? nodeClock(), watchersMax, owner, logger);
-    this.#keeper = new LeaseKeeper(this.#connection, clockDriftMaxRatio);
+    this.#keeper = new CoordinatorKeeper(this.#connection, clockDriftMaxRatio);
     const runner = new LockRunner(this.#keeper, ttlMs);
     const { id, group } = cluster as { readonly id?: unknown; readonly group?: unknown };
     this.id = options.owner ?? (typeof id === 'string' ? id : owner);

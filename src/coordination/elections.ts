@@ -1,16 +1,9 @@
 import { Buffer } from 'node:buffer';
+import { type Pin, unpinned } from '../common/requests/pin.ts';
 import type { ReadOptions, RequestOptions } from '../index.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { checkedText, checkOptions, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
-import {
-  abortingOnReturn,
-  type Connection,
-  cursorOf,
-  isTransient,
-  type Pin,
-  unpinned,
-  wasForeign,
-} from './connection.ts';
+import { abortingOnReturn, type Connection, cursorOf, isTransient, wasForeign } from './connection.ts';
 import { CoordinationRefused } from './errors.ts';
 import { successor } from './key-order.ts';
 import type { HoldOptions, Lock, LockRunner } from './lock-runner.ts';

@@ -1,4 +1,4 @@
-import type { HeldLease } from './lease-keeper.ts';
+import type { HeldLease } from '../common/leases/held-lease.ts';
 
 /** A lock whose callback is running. */
 export interface Hold {

@@ -4,12 +4,14 @@
  * @module kontiki/coordination
  */
 
+export type { Lease } from '../common/leases/held-lease.ts';
+export { LeaseLost } from '../common/leases/lease-lost.ts';
 export { type CoordinatorMetrics, coordinatorMetricCatalogue } from '../metrics/coordinator-metrics.ts';
 export type { KeySelector, OriginOptions } from './arguments.ts';
 export type { CoordinationCluster } from './connection.ts';
 export { Coordinator, type CoordinatorOptions } from './coordinator.ts';
 export type { Elections, Leader, Leadership } from './elections.ts';
-export { type CoordinationRefusal, CoordinationRefused, LeaseLost } from './errors.ts';
+export { type CoordinationRefusal, CoordinationRefused } from './errors.ts';
 export type { JobHandler, JobRun } from './jobs/job-handler.ts';
 export { JobProblem } from './jobs/job-problem.ts';
 export type { JobCounts } from './jobs/job-runner.ts';
@@ -24,7 +26,6 @@ export type {
   UpdateOptions,
   WriteOptions,
 } from './key-value.ts';
-export type { Lease } from './lease-keeper.ts';
 export type { GrantOptions, Leases } from './leases.ts';
 export type { HoldOptions, Lock } from './lock-runner.ts';
 export type { LockOptions, LockOwner, LockQueue, Locks } from './locks.ts';

@@ -1,4 +1,5 @@
 import { ProposalDropped } from '../common/errors.ts';
+import { type Pin, unpinned } from '../common/requests/pin.ts';
 import { Compacted } from '../common/subscriptions/cursor-errors.ts';
 import type { ReadOptions, RequestOptions } from '../index.ts';
 import {
@@ -14,11 +15,11 @@ import {
   READ_OPTIONS,
   REQUEST_OPTIONS,
 } from './arguments.ts';
-import { type Connection, type Pin, unpinned, wasForeign } from './connection.ts';
+import { type Connection, wasForeign } from './connection.ts';
+import type { CoordinatorKeeper } from './coordinator-keeper.ts';
 import { CoordinationRefused } from './errors.ts';
 import type { HeldLocks } from './held-locks.ts';
 import { successor } from './key-order.ts';
-import type { LeaseKeeper } from './lease-keeper.ts';
 import { ListWeight } from './list-weight.ts';
 import { ASSUMED, foreignRevision, identifiers } from './origins.ts';
 import { type ErrorOf, PendingWrites } from './pending-writes.ts';
@@ -100,14 +101,14 @@ const functionPending: ErrorOf = (interruption) =>
 /** An ordered key-value store with etcd's data model. Every write that changes a key makes one new revision. */
 export class KeyValueStore<Value> {
   readonly #connection: Connection;
-  readonly #keeper: LeaseKeeper;
+  readonly #keeper: CoordinatorKeeper;
   readonly #holds: HeldLocks;
   readonly #puts: PutBatcher;
   readonly #mirrors: Mirrors;
   /** The updates of each key run in turn. Otherwise n concurrent ones would take n² attempts. */
   readonly #updates = new Map<string, PendingWrites>();
 
-  constructor(keeper: LeaseKeeper, holds: HeldLocks, mirrors: Mirrors) {
+  constructor(keeper: CoordinatorKeeper, holds: HeldLocks, mirrors: Mirrors) {
     this.#mirrors = mirrors;
     this.#connection = keeper.connection;
     this.#keeper = keeper;

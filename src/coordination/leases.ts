@@ -1,7 +1,9 @@
+import type { Lease } from '../common/leases/held-lease.ts';
+import type { Pin } from '../common/requests/pin.ts';
 import type { ReadOptions, RequestOptions } from '../index.ts';
 import { checkOptions, invalid, READ_OPTIONS, REQUEST_OPTIONS } from './arguments.ts';
-import { type Pin, wasForeign } from './connection.ts';
-import type { Lease, LeaseKeeper } from './lease-keeper.ts';
+import { wasForeign } from './connection.ts';
+import type { CoordinatorKeeper } from './coordinator-keeper.ts';
 import { ASSUMED } from './origins.ts';
 import { type LeaseReference, originOfLease } from './transactions.ts';
 
@@ -14,10 +16,10 @@ export interface GrantOptions extends RequestOptions {
 
 /** Leases, which delete their keys and release their locks when they are no longer renewed. */
 export class Leases {
-  readonly #keeper: LeaseKeeper;
+  readonly #keeper: CoordinatorKeeper;
   readonly #ttlMs: number;
 
-  constructor(keeper: LeaseKeeper, ttlMs: number) {
+  constructor(keeper: CoordinatorKeeper, ttlMs: number) {
     this.#keeper = keeper;
     this.#ttlMs = ttlMs;
   }

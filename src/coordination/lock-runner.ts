@@ -1,11 +1,12 @@
+import { HeldLease, type Lease } from '../common/leases/held-lease.ts';
+import { LeaseLost } from '../common/leases/lease-lost.ts';
 import { ThrottledLog, warningLogger } from '../common/plain-logger.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { Timer } from '../platform/timer.ts';
 import { checkWait, invalid } from './arguments.ts';
 import { isTransient } from './connection.ts';
-import { LeaseLost } from './errors.ts';
+import type { CoordinatorKeeper } from './coordinator-keeper.ts';
 import { HeldLocks, type Hold } from './held-locks.ts';
-import { HeldLease, type Lease, type LeaseKeeper } from './lease-keeper.ts';
 import { type LockRequest, LockSession, type Ticket } from './lock-session.ts';
 import { identifiers } from './origins.ts';
 import { LIMITS } from './protocol.ts';
@@ -60,7 +61,7 @@ const OWN_HOLDER_WAIT_MS = 10_000;
 /** Runs callbacks under locks, for `Locks` and `Elections`. */
 export class LockRunner {
   readonly holds = new HeldLocks();
-  readonly #keeper: LeaseKeeper;
+  readonly #keeper: CoordinatorKeeper;
   readonly #ttlMs: number;
   readonly #sessions = new WeakMap<HeldLease, LockSession>();
   readonly #shared = new Map<number, SharedLease>();
@@ -68,7 +69,7 @@ export class LockRunner {
   readonly #highestTokens = new Map<string | null, number>();
   readonly #log: ThrottledLog;
 
-  constructor(keeper: LeaseKeeper, ttlMs: number) {
+  constructor(keeper: CoordinatorKeeper, ttlMs: number) {
     const { logger = warningLogger(), clock } = keeper.connection;
     this.#log = new ThrottledLog(logger, clock);
     this.#keeper = keeper;

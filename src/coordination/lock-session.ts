@@ -1,8 +1,8 @@
 import { Closed } from '../common/errors.ts';
+import type { HeldLease } from '../common/leases/held-lease.ts';
 import { type Connection, cursorOf, isTransient } from './connection.ts';
 import { CoordinationRefused } from './errors.ts';
 import { successor } from './key-order.ts';
-import type { HeldLease } from './lease-keeper.ts';
 import { type Grant, LOCK_STREAM, type LockEvent, leaseTopic, type Stored } from './protocol.ts';
 
 export interface LockRequest {

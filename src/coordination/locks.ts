@@ -1,3 +1,4 @@
+import { type Pin, unpinned } from '../common/requests/pin.ts';
 import type { ReadOptions } from '../index.ts';
 import {
   boundsOf,
@@ -8,7 +9,7 @@ import {
   type KeySelector,
   READ_OPTIONS,
 } from './arguments.ts';
-import { type Connection, type Pin, unpinned } from './connection.ts';
+import type { Connection } from './connection.ts';
 import type { Hold } from './held-locks.ts';
 import { contains, successor } from './key-order.ts';
 import type { HoldOptions, Lock, LockRunner } from './lock-runner.ts';

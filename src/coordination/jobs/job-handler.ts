@@ -1,7 +1,7 @@
+import { LeaseLost } from '../../common/leases/lease-lost.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { Timer } from '../../platform/timer.ts';
-import { LeaseLost } from '../errors.ts';
 import type { Lock } from '../lock-runner.ts';
 import type { Fence } from '../transactions.ts';
 import type { Claim, Ending } from './job-record.ts';

@@ -1,9 +1,11 @@
+import { RETRY_MS } from '../../common/leases/limits.ts';
+import { type Pin, unpinned } from '../../common/requests/pin.ts';
 import type { RequestOptions } from '../../index.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { sleep, Timer } from '../../platform/timer.ts';
 import { boundsOf } from '../arguments.ts';
-import { type Connection, isTransient, type Pin, RETRY_MS, unpinned } from '../connection.ts';
+import { type Connection, isTransient } from '../connection.ts';
 import { CoordinationRefused } from '../errors.ts';
 import { successor } from '../key-order.ts';
 import type { Locks } from '../locks.ts';

@@ -1,10 +1,12 @@
 import { Closed } from '../../common/errors.ts';
+import { LeaseLost } from '../../common/leases/lease-lost.ts';
+import { type Pin, unpinned } from '../../common/requests/pin.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { sleep, Timer } from '../../platform/timer.ts';
-import { type Connection, isTransient, type Pin, unpinned, wasForeign } from '../connection.ts';
-import { CoordinationRefused, LeaseLost } from '../errors.ts';
+import { type Connection, isTransient, wasForeign } from '../connection.ts';
+import { CoordinationRefused } from '../errors.ts';
 import { successor } from '../key-order.ts';
 import type { Lock } from '../lock-runner.ts';
 import { runSteps } from '../machine/work.ts';

@@ -1,4 +1,6 @@
 import { Closed, ReadFailed } from '../../common/errors.ts';
+import { RETRY_MS } from '../../common/leases/limits.ts';
+import { unpinned } from '../../common/requests/pin.ts';
 import { Compacted, ForeignCursor } from '../../common/subscriptions/cursor-errors.ts';
 import type { Cursor, RequestOptions, Subscription } from '../../index.ts';
 import { Stopwatch } from '../../platform/clock-watch.ts';
@@ -6,7 +8,7 @@ import { onAbort } from '../../platform/on-abort.ts';
 import { Slices } from '../../platform/slices.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { sleep, Timer } from '../../platform/timer.ts';
-import { type Connection, RETRY_MS, unpinned } from '../connection.ts';
+import type { Connection } from '../connection.ts';
 import { sortKey } from '../key-order.ts';
 import { type SortedMap, sortedMap } from '../sorted-map.ts';
 import type { Change } from './key-events.ts';

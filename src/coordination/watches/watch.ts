@@ -1,19 +1,12 @@
 import { ReadFailed } from '../../common/errors.ts';
+import { type Pin, unpinned } from '../../common/requests/pin.ts';
 import { Compacted } from '../../common/subscriptions/cursor-errors.ts';
 import { sharesEvents } from '../../common/subscriptions/event-decoder.ts';
 import type { Delivery, ReadOptions, Subscription } from '../../index.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { Slices } from '../../platform/slices.ts';
 import { boundsOf, invalid, type KeySelector, type OriginOptions } from '../arguments.ts';
-import {
-  type Connection,
-  cursorOf,
-  isTransient,
-  type Pin,
-  unpinned,
-  WATCHER_CLOSED,
-  wasForeign,
-} from '../connection.ts';
+import { type Connection, cursorOf, isTransient, WATCHER_CLOSED, wasForeign } from '../connection.ts';
 import { foreignRevision } from '../origins.ts';
 import { type Bounds, KEY_STREAM, type KeyEvent } from '../protocol.ts';
 import type { Listing } from '../values.ts';

@@ -1,5 +1,5 @@
 // A holder that cannot reach the new cluster keeps its lock until its lease expires. It gives that lease up before a time to
-// live has passed on another machine's clock (lease-keeper.ts), counted from its last renewal. The former cluster has
+// live has passed on another machine's clock (common/leases), counted from its last renewal. The former cluster has
 // stopped, so that renewal was before the restore began. A restore that waits for that long therefore outlasts the holder.
 import { RecoveryRefused } from '../../storage/errors.ts';
 import type { Replayed } from './replay-coordination.ts';

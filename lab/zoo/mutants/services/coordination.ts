@@ -46,7 +46,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'renewal-needs-no-quorum',
     description: 'A holder trusts a renewal that a stalled leader has not committed.',
     source: 'etcd #15247',
-    file: 'src/coordination/lease-keeper.js',
+    file: 'src/common/leases/lease-keeper.js',
     edits: [
       {
         find: 'const sent = new Stopwatch(this.connection.clock);',
@@ -59,14 +59,14 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'lease-loss-reported-late',
     description: 'A disconnected holder gives up its lease only after twice its time to live.',
     source: 'microsoft/etcd3',
-    file: 'src/coordination/lease-keeper.js',
+    file: 'src/common/leases/lease-keeper.js',
     edits: [{ find: '(1 - clockDriftMaxRatio) / (1 + clockDriftMaxRatio)', plant: '2' }],
   },
   {
     name: 'lease-without-drift-margin',
     description: 'A holder trusts its lease for the whole time to live, although its clock may be slow.',
     source: 'a common mistake',
-    file: 'src/coordination/lease-keeper.js',
+    file: 'src/common/leases/lease-keeper.js',
     edits: [{ find: '(1 - clockDriftMaxRatio) / (1 + clockDriftMaxRatio)', plant: '1' }],
   },
   {
@@ -254,7 +254,7 @@ export const coordinationMutants: readonly Mutant[] = [
     name: 'lease-outlives-its-cluster',
     description: "A client that follows a new cluster renews the lease that has its own lease's id there.",
     source: 'release 0.2.0 of Kontiki',
-    file: 'src/coordination/lease-keeper.js',
+    file: 'src/common/leases/held-lease.js',
     edits: [{ find: 'this.clusterId = clusterId;', plant: 'this.clusterId = null;' }],
   },
   {
