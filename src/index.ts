@@ -34,6 +34,8 @@ export {
   ValueRefused,
 } from './common/errors.ts';
 export { decodeItems, encodeItems, type ItemOptions } from './common/items/items.ts';
+export type { Lease } from './common/leases/held-lease.ts';
+export { LeaseLost } from './common/leases/lease-lost.ts';
 export type { MembershipOptions, RequestedChange, RequestedMember } from './common/requests/membership.ts';
 export type { ReadConsistency, ReadOptions } from './common/requests/read-options.ts';
 export type { ProposeOptions, RequestOptions } from './common/requests/request.ts';
@@ -73,20 +75,23 @@ export type {
   Subscription,
 } from './common/subscriptions/subscription.ts';
 export type { BindOptions, IdempotencyOptions } from './definition/calls.ts';
+export type { ReadonlyTables, Tables } from './definition/db.ts';
 export { type Definition, defineStateMachine, type Handlers } from './definition/define.ts';
 export type { DefinedCall } from './definition/envelope.ts';
 export type { HandlerMeta } from './definition/handler-meta.ts';
+export type { Task } from './definition/queues/attempt.ts';
+export { type Queue, type QueueDeclaration, queue } from './definition/queues/declaration.ts';
+export type { TaskRow } from './definition/queues/task-row.ts';
+export type { WorkOptions } from './definition/queues/work-options.ts';
 export {
   type Cell,
   type CellDeclaration,
   cell,
   type ReadonlyTable,
-  type ReadonlyTables,
   type StreamDeclaration,
   stream,
   type Table,
   type TableDeclaration,
-  type Tables,
   table,
   unique,
 } from './definition/tables/declarations.ts';

@@ -1,4 +1,5 @@
 import { Closed, InvalidOptions, Overloaded, ReadFailed } from '../common/errors.ts';
+import { giveHome } from '../common/leases/holder-home.ts';
 import { pendingFlushes } from '../common/requests/joined-calls.ts';
 import { PRIORITY_RESERVE, type PriorityOptions, validatePriority } from '../common/requests/priority.ts';
 import {
@@ -64,6 +65,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     const dispatcher = new Dispatcher(settings.members, settings, timeoutMs);
     const onEnded = this.#onEnded;
     this.#settings = settings;
+    giveHome(this, { clock: settings.clock, random: settings.random });
     this.#dispatcher = dispatcher;
     (settings as InternalSettings)[ROUTE_READER]?.(() => dispatcher.cluster.routeToLeader);
     this.#session = new ManagedSession(dispatcher, codecs.result, timeoutMs, onEnded);

@@ -119,7 +119,12 @@ export class CommandRefused extends KontikiError {
  * leaves no idempotency record, so a later attempt with the same key can succeed. Only the methods of `bind` throw it.
  */
 export class CommandFailed extends ErrorWithReason<
-  'handler-failed' | 'unknown-command' | 'short-of-memory' | 'too-large' | 'outdated-caller'
+  | 'handler-failed'
+  | 'unknown-command'
+  | 'short-of-memory'
+  | 'too-large'
+  | 'outdated-caller'
+  | 'too-many-leases'
 > {
   readonly code = 'KONTIKI_COMMAND_FAILED';
   readonly outcomeKnown = true;

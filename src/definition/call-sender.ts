@@ -179,14 +179,14 @@ function copyOrRefusal(given: unknown, copy: typeof copyData): unknown {
 }
 
 function asCall(envelope: Envelope, user: string | undefined): DefinedCall {
-  return (user === undefined ? envelope : withOrigin(envelope, undefined, user)) as unknown as DefinedCall;
+  return (user === undefined ? envelope : withOrigin(envelope, { user })) as unknown as DefinedCall;
 }
 
 /** A call from `bind` that is malformed in both formats has an origin, which the cluster does not take yet. */
 export function withUpgradeAdvice(refusal: CommandRefused): CommandRefused {
   if (refusal.message !== MALFORMED) return refusal;
   const message =
-    'the cluster does not take this call with a caller or a user yet. Finish the upgrade of every member to Kontiki 0.13.0. ' +
+    'the cluster does not take this call with a caller, a user or a lease yet. Finish the upgrade of every member to Kontiki 0.13.0. ' +
     "A command also needs `replicate: 'writes'`, which `kontiki upgrade` activates";
   return Object.assign(new CommandRefused(message, refusal.details), { cause: refusal });
 }

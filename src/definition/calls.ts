@@ -2,24 +2,22 @@
 
 import { CommandRefused, ReadFailed } from '../common/errors.ts';
 import { type GiveUp, giveUpProposal, type RequestOptions, refusalOf } from '../common/requests/request.ts';
-import type { SubscribeOptions, Subscription } from '../common/subscriptions/subscription.ts';
+import type { SubscribeOptions } from '../common/subscriptions/subscription.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { isInstance } from '../platform/thrown-value.ts';
 import { formatValue } from '../raft/option-validation.ts';
 import { type Call, CallSender, withUpgradeAdvice } from './call-sender.ts';
+import { type CallTarget, checkTarget } from './call-target.ts';
 import type { DefinedCall, Outcome } from './envelope.ts';
 import { isUserName, USER_LENGTH_MAX } from './origin.ts';
 import type { Plan } from './plan.ts';
+import type { TaskHandler } from './queues/attempt.ts';
+import type { QueueSettings } from './queues/declaration.ts';
+import { type WorkOptions, workSettings } from './queues/work-options.ts';
+import { QueueWorker } from './queues/worker.ts';
 import { inactiveCommand, invalidValue, unknownCommand, withDateAdvice } from './refusals.ts';
 import { QueryWatch, type WatchedCall, type WatchOptions } from './watches/watch.ts';
 import { failureIn } from './writes/entry.ts';
-
-/** A node, a client, or the `machine()` of a service. */
-export interface CallTarget {
-  propose(command: DefinedCall, options?: RequestOptions): Promise<unknown>;
-  read(query: DefinedCall, options?: RequestOptions): Promise<unknown>;
-  subscribe(stream: string, options?: SubscribeOptions): Subscription<unknown>;
-}
 
 export interface IdempotencyOptions {
   /**
@@ -99,10 +97,9 @@ function withAdvice(plan: Plan, name: string, refusal: CommandRefused): CommandR
   return Object.assign(new CommandRefused(message, refusal.details), { cause: refusal });
 }
 
-/** Returns an object with a property for each command, query and stream. */
+/** Returns an object with a property for each command, query, stream and queue. */
 export function bind(plan: Plan, target: CallTarget, options?: BindOptions): object {
-  if (typeof target?.propose !== 'function' || typeof target.read !== 'function')
-    throw new TypeError('bind: expected a node, a client, or the machine() of a service');
+  checkTarget('bind', target);
   const sender = new CallSender(plan, target, userIn(options));
   // This function is not `async`, which would allocate two more promises for each command.
   const proposer = (name: string) => (input: unknown, options?: RequestOptions & IdempotencyOptions) => {
@@ -171,7 +168,12 @@ export function bind(plan: Plan, target: CallTarget, options?: BindOptions): obj
   const subscriber = (name: string) => ({
     subscribe: (options?: SubscribeOptions) => target.subscribe(name, options),
   });
+  const worker = (queue: readonly [string, QueueSettings]) => ({
+    work: async (handler: TaskHandler, options: WorkOptions = {}) =>
+      new QueueWorker(target, handler, workSettings(queue, handler, options)).run(),
+  });
   return Object.fromEntries([
+    ...[...plan.queues].map((queue) => [queue[0], worker(queue)]),
     ...[...plan.commands.keys()].map((name) => [name, proposer(name)]),
     ...[...plan.queries.keys()].map((name) => [name, Object.assign(reader(name), { watch: watcher(name) })]),
     ...Object.keys(plan.events).map((name) => [name, subscriber(name)]),

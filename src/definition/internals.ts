@@ -5,6 +5,7 @@ import { definitionMark } from '../node/runtime/plugin.ts';
 import type { Index } from '../raft/log/entry.ts';
 import type { InputChecks } from './input-checks.ts';
 import type { Plan } from './plan.ts';
+import type { Leader, TaskTable } from './queues/task-table.ts';
 import type { Slips } from './slips.ts';
 import type { Database } from './tables/database.ts';
 import type { ReadSet } from './tables/readers.ts';
@@ -29,6 +30,9 @@ export interface DefinedHooks {
   /** See `TimerHooks.check`. */
   readonly checkTimer: (name: string) => void;
   attach(waits: Waits): void;
+  /** Gives the queues the date and the limits of a migration's trial. */
+  setLeader(leader: Leader): void;
+  readonly queues: ReadonlyMap<string, TaskTable>;
   readonly inputs: InputChecks;
   /** Called before each run of a query, with the same object. Returns a promise, which never rejects, if that must wait. */
   prepareQuery(call: unknown): Promise<void> | undefined;

@@ -100,6 +100,10 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
           database.waits = waits;
           handlers.inputs.waits = waits;
         },
+        setLeader(leader) {
+          handlers.leader = leader;
+        },
+        queues: handlers.holders.queues,
         inputs: handlers.inputs,
         prepareQuery: (call) => handlers.prepareQuery(call),
         runOf: (call) => handlers.runOf(call),

@@ -1,4 +1,4 @@
-// The origin of a call says who has made it. A call with an origin has `{ format, caller, user }` in the place of its format (envelope.ts), so that its
+// The origin of a call says who has made it. A call with an origin has `{ format, caller, user, lease, task }` in the place of its format (envelope.ts), so that its
 // other fields keep their positions. Replicas that replay commands refuse such a command, and those of 0.12.0 any such call.
 import { sha256Of } from '../platform/bytes/digest.ts';
 
@@ -7,6 +7,10 @@ export interface Origin {
   readonly caller?: string;
   /** The user whom the calling process has named. */
   readonly user?: string;
+  /** The lease through which the command was called. The leader refuses it once that has ended. */
+  readonly lease?: number;
+  /** Likewise, the attempt at a task. */
+  readonly task?: readonly [queue: string, id: string, token: number];
 }
 
 export const NO_ORIGIN: Origin = {};
@@ -22,10 +26,16 @@ export function isOrigin(head: Origin): boolean {
   let isNamed = false;
   for (const tag in head) {
     if (tag === 'format') continue;
-    if ((tag !== 'caller' && tag !== 'user') || !isUserName(head[tag])) return false;
+    if (tag === 'caller' || tag === 'user' ? !isUserName(head[tag]) : !isFence(tag, head)) return false;
     isNamed = true;
   }
   return isNamed;
+}
+
+function isFence(tag: string, { lease, task }: Origin): boolean {
+  if (tag === 'lease') return Number.isSafeInteger(lease);
+  if (tag !== 'task' || !Array.isArray(task) || task.length !== 3) return false;
+  return isUserName(task[0]) && isUserName(task[1]) && Number.isSafeInteger(task[2]);
 }
 
 /** Returns a short name of an origin, or null for a call without one. It is a part of stored keys, so it must never change. */

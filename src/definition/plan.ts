@@ -18,6 +18,7 @@ import {
 } from '../raft/option-validation.ts';
 import { VERSION_MAX } from '../storage/library-format.ts';
 import { KEEP_MS_MAX, NAME_PATTERN } from './envelope.ts';
+import type { QueueSettings } from './queues/declaration.ts';
 import { isSchema, type Schema } from './standard-schema.ts';
 import type { Declaration } from './tables/database.ts';
 import { type StreamDeclaration, uniqueFunctionOf } from './tables/declarations.ts';
@@ -40,6 +41,7 @@ export interface Options {
   readonly queries?: Section<Handler>;
   readonly inputs?: Section<Schema>;
   readonly timers?: Section<Handler>;
+  readonly leaseEnded?: Handler;
   readonly events?: Section<StreamDeclaration<unknown>>;
   readonly versions?: Section<Version>;
   readonly minVersion?: number;
@@ -62,6 +64,9 @@ export interface Plan {
   readonly queries: ReadonlyMap<string, Handler>;
   readonly inputs: ReadonlyMap<string, Schema>;
   readonly timers: ReadonlyMap<string, Handler>;
+  readonly leaseEnded: Handler | undefined;
+  /** These are among the `tables` too. */
+  readonly queues: ReadonlyMap<string, QueueSettings>;
   readonly events: Section<StreamOptions>;
   readonly versions: { readonly min: number; readonly max: number };
   /** The migrations, by the version that they lead to. */
@@ -124,6 +129,8 @@ export function planOf(options: Options): Plan {
     queries: handlersOf(options.queries),
     inputs: new Map(Object.entries(options.inputs ?? {})),
     timers: handlersOf(options.timers),
+    leaseEnded: options.leaseEnded,
+    queues: queuesOf(options),
     events: streamsOf(options),
     versions: { min, max },
     migrations: new Map(steps.map(([version, { migrate }]) => [version, migrate])),
@@ -157,6 +164,13 @@ export function uniqueIndexesOf({ tables }: Options): string[] {
 
 function handlersOf(section: Section<Handler> = {}): Map<string, Handler> {
   return new Map(Object.entries(section).map(([name, handler]) => [name, handler.bind(section)]));
+}
+
+function queuesOf({ tables }: Options): Plan['queues'] {
+  const declared = Object.entries(tables);
+  return new Map(
+    declared.flatMap(([name, one]) => ('queue' in one ? [[name, one.queue as QueueSettings]] : [])),
+  );
 }
 
 function streamsOf({ events = {} }: Options): Section<StreamOptions> {
@@ -212,6 +226,7 @@ const optionTable: OptionTable<Options> = {
   queries: sectionOf(aHandler),
   inputs: sectionOf(expecting('a Standard Schema', isSchema)),
   timers: sectionOf(aHandler),
+  leaseEnded: aHandler,
   events: sectionOf(expecting('stream()', (value) => Object(value).kind === 'stream')),
   versions: sectionOf(
     nested<Version>('an object', { commands: aListOfNames, retired: aListOfNames, migrate: aFunction }),
@@ -221,13 +236,13 @@ const optionTable: OptionTable<Options> = {
   idempotencyMs: anInteger(1, KEEP_MS_MAX),
 };
 
-/** Commands, queries and streams become the properties of one object. */
+/** Commands, queries, streams and queues become the properties of one object. */
 function nameProblems(options: Options): string[] {
   const { commands, queries = {}, events = {}, inputs = {} } = options;
   const callable = [...Object.keys(commands), ...Object.keys(queries)];
   return [
-    ...repeatedIn([...callable, ...Object.keys(events)]).map(
-      (name) => `${name}: only one command, query or stream may have this name`,
+    ...repeatedIn([...callable, ...Object.keys(events), ...queuesOf(options).keys()]).map(
+      (name) => `${name}: only one command, query, stream or queue may have this name`,
     ),
     ...Object.keys(inputs)
       .filter((name) => !callable.includes(name))
@@ -267,9 +282,11 @@ function versionProblems({ commands, versions = {}, minVersion = 1 }: Options): 
 /** In a replay, a new unique index would refuse commands that were acknowledged. */
 function modeProblems(options: Options): string[] {
   if (options.replicate !== 'commands') return [];
-  return uniqueIndexesOf(options).map(
-    (name) => `tables: the unique index ${name} needs \`replicate: 'writes'\``,
-  );
+  return [
+    ...uniqueIndexesOf(options).map((name) => `tables: the unique index ${name}`),
+    ...[...queuesOf(options).keys()].map((name) => `tables: the queue ${name}`),
+    ...(options.leaseEnded === undefined ? [] : ['leaseEnded: it']),
+  ].map((subject) => `${subject} needs \`replicate: 'writes'\``);
 }
 
 function repeatedIn(names: readonly string[]): string[] {

@@ -1,6 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
 import { BackupFailed, InvalidOptions, type LeaderAddress, NotLeader } from '../common/errors.ts';
+import { giveHome } from '../common/leases/holder-home.ts';
 import { commandLimits } from '../common/requests/joined-calls.ts';
 import type { MembershipOptions, RequestedChange } from '../common/requests/membership.ts';
 import { type Anything, type ReadOptions, validateReadConsistency } from '../common/requests/read-options.ts';
@@ -114,9 +115,10 @@ export class RaftNode<Command, Result, Query, Answer>
     this.group = options.group ?? 'default';
     this.#options = options;
     const hosting = hostingOf(options);
+    const logger = options.logger?.child({ replica: this.id }) as Logger | undefined;
     this.#reporter = new EventReporter(this, {
       subject: hosting === undefined ? `replica ${this.id}` : `replica ${this.id} of group ${this.group}`,
-      logger: options.logger?.child({ replica: this.id }) as Logger | undefined,
+      logger,
       hasCustomPlatform: customPlatformOf(options) !== undefined,
       sharesTransport: hosting !== undefined,
       isStopHandled: hosting?.isStopHandled,
@@ -125,6 +127,7 @@ export class RaftNode<Command, Result, Query, Answer>
     this.#parts = new NodeParts(options, raft, (name, event) => this.#onEvent(name, event));
     if (options.commandBytesMax !== undefined) commandLimits.set(this, options.commandBytesMax);
     weightLimits.set(this, this.#parts.weights);
+    giveHome(this, { clock: this.#parts.clock, random: this.#parts.settings.random, logger });
     this.#leaderWait = new LeaderWait(this.#reporter.internal, this.#parts.replica, this.#parts.clock);
     const clients =
       options.serveClients === true ? new ClientService(new ServingNode(this, this.#parts, options)) : null;

@@ -12,11 +12,11 @@ export interface NamedCaller {
 }
 
 export const CALLER_NAME = /^[A-Za-z][\w-]{0,63}$/;
-/** The names of a definition are identifiers, so any other name after `call:` is a mistake. */
+/** The names of a definition are identifiers, so any other name after `call:` is a mistake, except for `QUEUE/GROUP`. */
 const GRANT =
-  /^(call:(\*|[A-Za-z]\w*\*?)|(read|write|lock|job|user):(\*|[^*\p{Cc}\p{Cs}]+\*?)|sql:(read|write|\*)|admin:(status|\*))$/u;
+  /^(call:(\*|[A-Za-z]\w*(\*|\/(\*|[^*\p{Cc}\p{Cs}]+\*?))?)|(read|write|lock|job|user):(\*|[^*\p{Cc}\p{Cs}]+\*?)|sql:(read|write|\*)|admin:(status|\*))$/u;
 export const GRANT_FORMS =
-  'call:NAME, read:KEY, write:KEY, lock:NAME, job:NAME or user:NAME, which may end in *, or sql:read, sql:write, sql:*, admin:status or admin:*';
+  'call:NAME, call:QUEUE/GROUP, read:KEY, write:KEY, lock:NAME, job:NAME or user:NAME, which may end in *, or sql:read, sql:write, sql:*, admin:status or admin:*';
 
 export const isGrant = (text: unknown): boolean => typeof text === 'string' && GRANT.test(text);
 

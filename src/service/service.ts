@@ -7,6 +7,7 @@ import type {
 } from '../adapters/metrics-source.ts';
 import { Client, ROUTE_READER, type Route, STREAMS_READER } from '../client/client.ts';
 import { Closed, InvalidOptions } from '../common/errors.ts';
+import { giveHome } from '../common/leases/holder-home.ts';
 import { guardedLogger, type PlainLogger } from '../common/plain-logger.ts';
 import type { RequestOptions } from '../common/requests/request.ts';
 import { WeightLimit, weightLimits } from '../common/requests/weight-limit.ts';
@@ -146,6 +147,8 @@ export class Service<Value = unknown, Module = unknown>
   readonly #stoppedBy = new Map<ServiceGroup, unknown>();
   readonly #removedWatches = new RemovedWatches();
   readonly #calls = new CallCounter();
+  /** Ends the workers and the leases of the definition. */
+  readonly #beforeClose = new Set<() => Promise<void>>();
   readonly #monitor: HealthMonitor;
   readonly #stopLogging: (() => void) | undefined;
   #sql: SqlClient | null = null;
@@ -341,7 +344,7 @@ export class Service<Value = unknown, Module = unknown>
   }
 
   /**
-   * Stops the jobs, releases the locks once their callbacks have returned, transfers leadership, and ends the worker.
+   * Waits for the tasks of queues, stops the jobs, releases the locks once their callbacks have returned, transfers leadership, and ends the worker.
    * It is idempotent, and never rejects.
    */
   close(): Promise<void> {
@@ -474,7 +477,10 @@ export class Service<Value = unknown, Module = unknown>
     // This thread collects the pages of keys and the results of a transaction's batch, and would end its member with them.
     if (group !== 'machine' && !(this.#member instanceof RemoteMembers))
       weightLimits.set(client, new WeightLimit(this.#platform.heap ?? null, requestWeightMax));
-    if (group === 'machine') this.#machine = this.#calls.counted(group, client, ['propose', 'read']);
+    if (group !== 'machine') return client;
+    this.#machine = this.#calls.counted(group, client, ['propose', 'read']);
+    const { clock, random } = this.#platform;
+    giveHome(this.#machine, { clock, random, logger: this.#logger, beforeClose: this.#beforeClose });
     return client;
   }
 
@@ -519,7 +525,8 @@ export class Service<Value = unknown, Module = unknown>
 
   async #close(): Promise<void> {
     this.#monitor.stop();
-    // The callbacks of locks and jobs may still use the other clients.
+    // Tasks may still use the coordinator, and the callbacks of locks and jobs the other clients.
+    if (this.#beforeClose.size > 0) await Promise.all([...this.#beforeClose].map((end) => end()));
     await this.coordinator.close();
     await this.#closeMember();
   }

@@ -272,7 +272,7 @@ describe('a definition is checked when it is made', () => {
   it.each([
     [{ commands: { __proto__: handler } }, 'commands: expected a plain object'],
     [{ commands: { a: async () => {} } }, 'commands.a: must be synchronous'],
-    [{ queries: { a: handler } }, 'a: only one command, query or stream'],
+    [{ queries: { a: handler } }, 'a: only one command, query, stream or queue'],
     [{ inputs: { b: { '~standard': { validate: handler } } } }, 'inputs.b: there is no such command'],
     [{ inputs: { a: handler } }, 'inputs.a: expected a Standard Schema'],
     [{ tables: { rows: new Map() } }, 'tables.rows: expected table() or cell()'],

@@ -1,7 +1,8 @@
-import type { CallTarget } from '../../../src/definition/calls.ts';
+import type { CallTarget } from '../../../src/definition/call-target.ts';
+import type { Tables } from '../../../src/definition/db.ts';
 import { defineStateMachine } from '../../../src/definition/define.ts';
 import { ORIGINAL_FORMAT } from '../../../src/definition/envelope.ts';
-import { stream, type Tables, table } from '../../../src/definition/tables/declarations.ts';
+import { stream, table } from '../../../src/definition/tables/declarations.ts';
 import { pick } from '../../generators/families.ts';
 import type { CallJudge, JudgedCall } from './call-judge.ts';
 import { USERS } from './caller-model.ts';

@@ -1,5 +1,5 @@
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
-import type { CallTarget } from '../../../src/definition/calls.ts';
+import type { CallTarget } from '../../../src/definition/call-target.ts';
 import type { DefinedCall } from '../../../src/definition/envelope.ts';
 import { hooks, type StateMachine, type StateMachineHooks } from '../../../src/node/base/state-machine.ts';
 import type { KvResult } from '../../workload/history.ts';

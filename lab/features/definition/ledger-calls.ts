@@ -1,5 +1,5 @@
 import { CommandFailed, CommandRefused } from '../../../src/common/errors.ts';
-import type { CallTarget } from '../../../src/definition/calls.ts';
+import type { CallTarget } from '../../../src/definition/call-target.ts';
 import type { Random } from '../../../src/platform/random.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { isExcused } from '../../workload/excused-errors.ts';

@@ -2,15 +2,10 @@
 // in place, and return objects that they keep using.
 import { CommandRefused } from '../../../src/common/errors.ts';
 import type { VersionRange } from '../../../src/common/status/node-status.ts';
+import type { ReadonlyTables, Tables } from '../../../src/definition/db.ts';
 import { defineStateMachine } from '../../../src/definition/define.ts';
 import type { HandlerMeta } from '../../../src/definition/handler-meta.ts';
-import {
-  cell,
-  type ReadonlyTables,
-  stream,
-  type Tables,
-  table,
-} from '../../../src/definition/tables/declarations.ts';
+import { cell, stream, table } from '../../../src/definition/tables/declarations.ts';
 
 interface Account {
   id: number;

@@ -1,5 +1,6 @@
+import type { Tables } from '../../../src/definition/db.ts';
 import { defineStateMachine } from '../../../src/definition/define.ts';
-import { type Tables, table } from '../../../src/definition/tables/declarations.ts';
+import { table } from '../../../src/definition/tables/declarations.ts';
 
 interface Note {
   id: number;

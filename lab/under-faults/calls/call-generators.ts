@@ -107,7 +107,7 @@ export class CallGenerators {
 }
 
 function from({ caller, user }: Origin, call: unknown): unknown {
-  return caller === undefined && user === undefined ? call : withOrigin(call as Envelope, caller, user);
+  return caller === undefined && user === undefined ? call : withOrigin(call as Envelope, { user }, caller);
 }
 
 function madeOrDeferred(source: CallSource, input: unknown, callFor: (input: unknown) => unknown): unknown {

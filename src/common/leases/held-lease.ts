@@ -153,10 +153,14 @@ export class HeldLease implements Lease {
     return keeper === this.#keeper;
   }
 
-  /** Reads the clock, because after a pause other callbacks can run before the overdue timer. */
   throwIfLost(): void {
-    if (this.remainingMs === 0) this.end('not-renewed');
+    this.endIfLate();
     this.signal.throwIfAborted();
+  }
+
+  /** Reads the clock, because after a pause other callbacks can run before the overdue timer. */
+  endIfLate(): void {
+    if (this.remainingMs === 0) this.end('not-renewed');
   }
 
   /** Ends the lease if its deadline has passed, and otherwise sets its timer again. */

@@ -46,8 +46,15 @@ export class Database {
   /** Stands for the latest call of `Database.migrate`. */
   #run = { isOver: true };
   #undo: Undo | null = null;
+  readonly #methodsOf: (table: string) => object;
 
-  constructor(declared: ReadonlyMap<string, Declaration>, treeEntriesMax?: number) {
+  /** @param methodsOf - Returns the further methods of a table, such as those of a queue. */
+  constructor(
+    declared: ReadonlyMap<string, Declaration>,
+    treeEntriesMax?: number,
+    methodsOf: (table: string) => object = () => ({}),
+  ) {
+    this.#methodsOf = methodsOf;
     this.shared = {
       mode: 'reading',
       deferredChecks: [],
@@ -304,6 +311,7 @@ export class Database {
       delete: (key: unknown) => store.delete(key, this.#undoFor(store)),
       clear: () => store.clear(this.#undoFor(store)),
       [Symbol.asyncIterator]: () => loopOver(store),
+      ...this.#methodsOf(store.name),
     });
   }
 

@@ -90,6 +90,8 @@ export class Store {
   readonly isInternal: boolean;
   readonly checks: KeyChecks;
   content: Content;
+  /** A queue sets this. It checks and encodes each row that the leader puts. @throws CommandRefused */
+  admit: ((row: unknown) => Encoded) | null = null;
   readonly #keys: Keys;
   /** False for a cell, and for a table that is internal or that this code does not declare. */
   readonly #hasUsersKeys: boolean;
@@ -215,7 +217,7 @@ export class Store {
    * @throws TypeError if the row would repeat or replace another by mistake.
    */
   put(row: unknown, undo: Undo | null): void {
-    const encoded = this.encode(row);
+    const encoded = this.admit !== null && this.#shared.journal !== null ? this.admit(row) : this.encode(row);
     const given = this.#keys.key(row as never);
     const key = this.#storedKeyOf(given);
     // Only the leader checks, because a replica's code must not decide whether it takes a row.

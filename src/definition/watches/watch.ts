@@ -34,7 +34,7 @@ export interface Watch<Value> extends AsyncIterableIterator<Value>, AsyncDisposa
 }
 
 interface WatchTarget {
-  readonly clusterId?: string | null;
+  readonly clusterId?: string | null | undefined;
   subscribe(stream: string, options?: SubscribeOptions): Subscription<unknown>;
 }
 

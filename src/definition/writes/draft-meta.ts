@@ -15,6 +15,7 @@ export class DraftMeta implements CallMeta {
   /** Handlers do not see the term. */
   readonly term = 0;
   readonly version: number;
+  readonly clusterId: string;
   changes: Change[] = [];
   readonly #context: DraftContext;
   readonly #dates: DatedTimers;
@@ -28,6 +29,7 @@ export class DraftMeta implements CallMeta {
     this.#dates = dates;
     this.#context = context;
     this.version = context.version;
+    this.clusterId = context.clusterId ?? '';
   }
 
   get time(): number {

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import type { CallTarget } from '../../../src/definition/calls.ts';
+import type { CallTarget } from '../../../src/definition/call-target.ts';
 import { decodeCredential } from '../../../src/transport/tcp/tls/credential.ts';
 import { testMachine } from '../../lab/cli/test-machine.ts';
 import { PATIENTLY } from '../../service/backup/support.ts';

@@ -1,4 +1,4 @@
-import type { CallTarget } from '../../../../src/definition/calls.ts';
+import type { CallTarget } from '../../../../src/definition/call-target.ts';
 import type { KvNode } from '../../../world/simulated/checked-group.ts';
 import type { SimulatedRandom } from '../../../world/simulated/engine/random.ts';
 

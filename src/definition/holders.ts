@@ -1,0 +1,129 @@
+import { CommandFailed, CommandRefused } from '../common/errors.ts';
+import { isInstance } from '../platform/thrown-value.ts';
+import type { Envelope } from './envelope.ts';
+import type { CallMeta } from './handler-meta.ts';
+import { type LeaseRow, LeaseTable } from './leases/lease-table.ts';
+import { fenced, LEASE_CALL } from './leases/protocol.ts';
+import { Tokens } from './leases/tokens.ts';
+import type { Origin } from './origin.ts';
+import type { Handler, Plan } from './plan.ts';
+import { addressIn, isRound, type QueueAddress, type RoundAnswer } from './queues/protocol.ts';
+import { QueueEntry } from './queues/queue-entry.ts';
+import { type TableParts, TaskTable } from './queues/task-table.ts';
+import { malformedCall, unknownQuery } from './refusals.ts';
+
+interface Parts extends TableParts {
+  /** Runs the definition's `leaseEnded`. */
+  runLeaseEnded(lease: number, meta: CallMeta): void;
+}
+
+/** Returns whether a command has the name of one that only the holder of a lease sends. */
+export const isHoldersCall = (name: string): boolean => name === LEASE_CALL || addressIn(name) !== null;
+
+/** Only workers can empty a queue, so a shortage of memory must not stop them, although a claim enlarges its row a little. */
+export function isNeededInShortage([, name, input, key]: Envelope): boolean {
+  if (key !== undefined) return false;
+  if (name !== LEASE_CALL) return addressIn(name) !== null;
+  return Array.isArray(input) && (input[0] !== 'grant' || input[2] !== null);
+}
+
+/** The leader's side of the processes that hold a definition's leases and work on its queues. */
+export class Holders {
+  readonly tokens: Tokens;
+  readonly queues = new Map<string, TaskTable>();
+  readonly #plan: Plan;
+  readonly #parts: Parts;
+  readonly #leases: LeaseTable;
+
+  constructor(plan: Plan, parts: Parts) {
+    const { database } = parts;
+    this.#plan = plan;
+    this.#parts = parts;
+    this.tokens = new Tokens(database);
+    this.#leases = new LeaseTable(database, this.tokens, plan.leaseEnded !== undefined, (lease, meta) =>
+      this.#release(lease, meta),
+    );
+    for (const [name, settings] of plan.queues) this.queues.set(name, new TaskTable(name, settings, parts));
+  }
+
+  /**
+   * Returns the handler of a holder's own command, or undefined for any other name.
+   *
+   * @throws CommandFailed if this code lacks the queue. Its tasks then wait for a leader that has it.
+   */
+  commandOf(name: string, meta: CallMeta, origin: Origin): Handler | undefined {
+    if (name === LEASE_CALL) return (_, input) => this.#leases.command(input, meta, origin);
+    const address = addressIn(name);
+    if (address === null) return undefined;
+    if (this.queues.has(address.queue)) return (_, input) => this.#round(address, input, meta, origin);
+    throw new CommandFailed(lacksQueue(address.queue), { reason: 'unknown-command' });
+  }
+
+  /** Returns the handler of the query that idle workers watch, or undefined for any other name. @throws CommandRefused */
+  queryOf(name: string): Handler | undefined {
+    const address = addressIn(name);
+    if (address === null) return undefined;
+    const table = this.queues.get(address.queue);
+    if (table === undefined) throw unknownQuery(address.queue);
+    return () => table.waiting(address.group).nextDue();
+  }
+
+  /**
+   * Checks the fence of a call in the entry that runs it. The end of a lease and each claim are entries too, so no command of a
+   * former holder can follow them.
+   *
+   * @throws CommandRefused if the lease or the attempt is over, or CommandFailed if this code lacks the queue.
+   */
+  checkFence(origin: Origin, meta: CallMeta): void {
+    if (origin.lease !== undefined && this.#leases.find(origin.lease, meta, origin) === undefined)
+      throw fenced('lease');
+    if (origin.task === undefined) return;
+    const [queue, id, token] = origin.task;
+    const table = this.queues.get(queue);
+    if (table === undefined) throw new CommandFailed(lacksQueue(queue), { reason: 'unknown-command' });
+    const task = table.get(id);
+    const claim = task?.state === 'running' ? task.claim : undefined;
+    if (claim?.[0] !== token || this.#leases.find(claim[1], meta, origin) === undefined) throw fenced('task');
+  }
+
+  /** Called when the timer of a lease fires. */
+  expire(lease: number, meta: CallMeta): void {
+    this.#leases.end(lease, meta);
+  }
+
+  #round({ queue, group }: QueueAddress, input: unknown, meta: CallMeta, origin: Origin): RoundAnswer {
+    if (!isRound(input)) throw malformedCall();
+    const lease = this.#leases.find(input[0], meta, origin);
+    if (lease === undefined) throw fenced('lease');
+    if (lease.queue !== queue) throw malformedCall();
+    const putLease = (row: LeaseRow): void => this.#leases.put(row);
+    const entry = new QueueEntry(this.queues.get(queue) as TaskTable, this.#parts.leader());
+    return entry.round(input, { lease, group, token: this.tokens.of(meta), putLease });
+  }
+
+  /** Code that cannot release what a lease holds throws, so that the lease's timer tries again under a later leader. */
+  #release({ id, queue, hasHandler }: LeaseRow, meta: CallMeta): boolean {
+    if (queue !== undefined) {
+      const table = this.queues.get(queue);
+      if (table !== undefined) return new QueueEntry(table, this.#parts.leader()).release(id);
+      if (this.#parts.database.store(queue)?.size) throw new Error(lacksQueue(queue));
+    } else if (this.#plan.leaseEnded !== undefined) this.#runLeaseEnded(id, meta);
+    else if (hasHandler)
+      throw new Error('the leader has no handler `leaseEnded`. Deploy one, which may be empty');
+    return true;
+  }
+
+  /** A refusal would end the timer, and the lease would keep its rows for ever. */
+  #runLeaseEnded(id: number, meta: CallMeta): void {
+    try {
+      this.#parts.runLeaseEnded(id, meta);
+    } catch (cause) {
+      throw isInstance(cause, CommandRefused)
+        ? new Error(`leaseEnded refused: ${cause.message}`, { cause })
+        : cause;
+    }
+  }
+}
+
+const lacksQueue = (queue: string): string =>
+  `the leader has no queue ${queue}. If it is new, deploy it to every member`;

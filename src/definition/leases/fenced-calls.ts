@@ -1,0 +1,28 @@
+import type { Calls, CallTarget } from '../call-target.ts';
+import { type DefinedCall, type Envelope, originOf, withOrigin } from '../envelope.ts';
+import type { Origin } from '../origin.ts';
+
+/**
+ * Returns the methods of a lease or a task as a target. Its commands carry the fence, which the leader checks in the entry that runs
+ * them. Only that check makes them safe. The one here saves an entry, and covers the queries too.
+ *
+ * @param refusal - Returns null while the lease or the attempt lasts.
+ */
+export function fencedCalls(
+  target: CallTarget,
+  fence: Pick<Origin, 'lease' | 'task'>,
+  refusal: () => Error | null,
+): Calls<CallTarget> {
+  const unlessOver = (call: () => Promise<unknown>): Promise<unknown> => {
+    const error = refusal();
+    return error === null ? call() : Promise.reject(error);
+  };
+  const withFence = (call: Envelope): DefinedCall =>
+    withOrigin(call, { ...originOf(call), ...fence }) as unknown as DefinedCall;
+  return {
+    propose: (call, options) =>
+      unlessOver(() => target.propose(withFence(call as unknown as Envelope), options)),
+    read: (call, options) => unlessOver(() => target.read(call, options)),
+    subscribe: (stream, options) => target.subscribe(stream, options),
+  };
+}

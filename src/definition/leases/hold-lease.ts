@@ -1,0 +1,62 @@
+import { InvalidOptions } from '../../common/errors.ts';
+import type { Lease } from '../../common/leases/held-lease.ts';
+import { giveHome } from '../../common/leases/holder-home.ts';
+import { DEFAULT_TTL_MS, LEASE_LIMITS } from '../../common/leases/limits.ts';
+import type { RequestOptions } from '../../common/requests/request.ts';
+import { onAbort } from '../../platform/on-abort.ts';
+import { anInteger, type OptionTable, unchecked, validateOptions } from '../../raft/option-validation.ts';
+import { type Calls, type CallTarget, checkTarget } from '../call-target.ts';
+import type { Plan } from '../plan.ts';
+import { CheckedSignal } from './checked-signal.ts';
+import { DefinitionKeeper } from './definition-keeper.ts';
+import { fencedCalls } from './fenced-calls.ts';
+import { fenced } from './protocol.ts';
+
+/** The options of a definition's `lease`. `timeoutMs` and `signal` limit only the wait for the grant. */
+export interface LeaseOptions extends RequestOptions {
+  /** For how long the cluster keeps the lease without a renewal, from 100 ms to 30 days. Default: 10,000. */
+  readonly ttlMs?: number | undefined;
+}
+
+export const aTimeToLive = anInteger(LEASE_LIMITS.ttlMinMs, LEASE_LIMITS.ttlMaxMs);
+
+const leaseOptions: OptionTable<LeaseOptions> = {
+  ttlMs: aTimeToLive,
+  timeoutMs: unchecked,
+  signal: unchecked,
+};
+
+/** Resolves with a lease that is renewed until it ends, and that is a target for `bind`. */
+export async function holdLease(
+  plan: Plan,
+  target: CallTarget,
+  options: LeaseOptions = {},
+): Promise<Lease & Calls<CallTarget>> {
+  checkTarget('lease', target);
+  const problems = validateOptions(options, leaseOptions);
+  if (plan.replicate === 'commands') problems.push("lease: it needs `replicate: 'writes'`");
+  if (problems.length > 0) throw new InvalidOptions(problems);
+  const keeper = DefinitionKeeper.of(target);
+  const held = await keeper.grant(options.ttlMs ?? DEFAULT_TTL_MS, true, { ...options, queue: null });
+  const checked = new CheckedSignal(() => held.endIfLate());
+  if (held.hasEnded) checked.abort(held.signal.reason);
+  else onAbort(held.signal, (reason) => checked.abort(reason));
+  const { id, clusterId, ttlMs } = held;
+  const { signal } = checked;
+  const lease = {
+    id,
+    clusterId,
+    ttlMs,
+    signal,
+    get remainingMs() {
+      return held.remainingMs;
+    },
+    renew: (limits?: RequestOptions) => held.renew(limits),
+    revoke: (limits?: RequestOptions) => held.revoke(limits),
+    [Symbol.asyncDispose]: () => held[Symbol.asyncDispose](),
+    ...fencedCalls(target, { lease: id }, () => (signal.aborted ? fenced('lease', signal.reason) : null)),
+  };
+  // A service would keep a keeper that is made for this lease for as long as it runs.
+  giveHome(lease, { ...keeper.home, beforeClose: undefined });
+  return lease;
+}

@@ -1,0 +1,19 @@
+// The calls that keep a definition's leases. They travel as the input of a command with a name that no user's command can have.
+import { CommandRefused } from '../../common/errors.ts';
+
+/** The name of that command, and of the timers that end leases. */
+export const LEASE_CALL = '#lease';
+
+export type LeaseCall =
+  | readonly [action: 'grant', ttlMs: number, queue: string | null]
+  | readonly [action: 'renew' | 'revoke', ids: readonly number[]];
+
+/** `ids` has the new lease, or the given ones that had already ended. `dateMs` is the leader's date. */
+export type LeaseAnswer = readonly [dateMs: number, ids: readonly number[]];
+
+/** The refusal of a call whose lease or attempt is over. The next holder may use the same idempotency key, so it leaves no record. */
+export function fenced(kind: 'lease' | 'task', cause?: unknown): CommandRefused {
+  const message = kind === 'lease' ? 'the lease has ended' : 'this attempt at the task is over';
+  const refusal = new CommandRefused(`${message}, so the call was refused`, { reason: `${kind}-lost` });
+  return cause === undefined ? refusal : Object.assign(refusal, { cause });
+}

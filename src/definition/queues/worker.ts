@@ -1,0 +1,247 @@
+import { Closed, CommandFailed, CommandRefused, InvalidOptions } from '../../common/errors.ts';
+import type { HeldLease } from '../../common/leases/held-lease.ts';
+import { DEFAULT_TTL_MS } from '../../common/leases/limits.ts';
+import { backoffMs } from '../../platform/backoff.ts';
+import { bufferOf } from '../../platform/bytes/buffer-of.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { onAbort } from '../../platform/on-abort.ts';
+import { isInstance, messageOf } from '../../platform/thrown-value.ts';
+import { sleep, Timer } from '../../platform/timer.ts';
+import type { CallTarget } from '../call-target.ts';
+import { type DefinedCall, ORIGINAL_FORMAT } from '../envelope.ts';
+import { DefinitionKeeper } from '../leases/definition-keeper.ts';
+import { decodeRow } from '../tables/row-reader.ts';
+import type { Encoded } from '../tables/row-writer.ts';
+import { QueryWatch } from '../watches/watch.ts';
+import { Attempt, type AttemptContext, type TaskHandler } from './attempt.ts';
+import { ClaimPace } from './claim-pace.ts';
+import {
+  callNameOf,
+  type NextDue,
+  type Report,
+  type Round,
+  type RoundAnswer,
+  TASKS_PER_ROUND,
+} from './protocol.ts';
+import type { TaskRow } from './task-row.ts';
+import type { WorkSettings } from './work-options.ts';
+
+const RETRY = { fromMs: 50, toMs: 2000 };
+/** The leader's clock can jump, so a worker that waits for a date compares the two again after this time. */
+const DATE_CHECK_MS = 1000;
+/** No repetition helps after a refusal for one of these reasons. */
+const FATAL_REASONS: readonly unknown[] = ['not-allowed', 'not-trusted'];
+
+/** One call of `work`. It holds one lease at a time, and has at most one round in flight, which both reports and claims. */
+export class QueueWorker {
+  readonly #keeper: DefinitionKeeper;
+  readonly #clock: Clock;
+  readonly #settings: WorkSettings;
+  readonly #name: string;
+  readonly #context: AttemptContext;
+  readonly #pace: ClaimPace;
+  readonly #attempts = new Set<Attempt>();
+  readonly #reports: Report[] = [];
+  readonly #closing = new AbortController();
+  readonly #timer: Timer;
+  #resume: (() => void) | null = null;
+  #failure: { readonly error: unknown } | null = null;
+
+  constructor(target: CallTarget, handler: TaskHandler, settings: WorkSettings) {
+    const { queue, timeoutMs } = settings;
+    this.#keeper = DefinitionKeeper.of(target);
+    const { clock, random } = this.#keeper.home;
+    this.#clock = clock;
+    this.#settings = settings;
+    this.#name = callNameOf(settings);
+    this.#pace = new ClaimPace(clock, random);
+    this.#timer = new Timer(clock);
+    this.#context = {
+      target,
+      queue,
+      clock,
+      timeoutMs,
+      handler,
+      onEnded: (attempt, report) => {
+        this.#attempts.delete(attempt);
+        if (report !== null) this.#reports.push(report);
+        this.#wake();
+      },
+      onFailed: ({ id, attempts }, err) =>
+        this.#warn(
+          'task',
+          err,
+          `attempt ${attempts} at the task ${JSON.stringify(id)} of the queue ${queue} has failed`,
+        ),
+    };
+  }
+
+  /** Resolves once the worker has closed, and its tasks have ended. */
+  async run(): Promise<void> {
+    const { signal } = this.#settings;
+    const ended = Promise.withResolvers<void>();
+    const stop = (): Promise<void> => {
+      this.#close();
+      return ended.promise;
+    };
+    if (signal?.aborted) return;
+    const stopListening = onAbort(signal, () => this.#close());
+    this.#keeper.workers.add(stop);
+    await Promise.all([this.#repeat(() => this.#watch()), this.#repeat(() => this.#serveOneLease())]);
+    while (this.#attempts.size > 0) await this.#pause(Infinity);
+    stopListening();
+    this.#keeper.workers.delete(stop);
+    ended.resolve();
+    if (this.#failure !== null) throw this.#failure.error;
+  }
+
+  #close(): void {
+    if (this.#isClosing) return;
+    this.#closing.abort(new DOMException('the worker is closing', 'AbortError'));
+    for (const attempt of [...this.#attempts]) attempt.interrupt('closed', this.#closing.signal.reason);
+    this.#wake();
+  }
+
+  get #isClosing(): boolean {
+    return this.#closing.signal.aborted;
+  }
+
+  async #repeat(step: () => Promise<void>): Promise<void> {
+    for (let failures = 0; !this.#isClosing; failures += 1) {
+      const beganAt = this.#clock.now();
+      await step().catch((error: unknown) => this.#isClosing || this.#onError(error));
+      if (this.#clock.now() - beganAt > RETRY.toMs) failures = 0;
+      await sleep(this.#clock, backoffMs(RETRY, failures, this.#keeper.home.random), this.#closing.signal);
+    }
+  }
+
+  /** Without a watch, the worker takes a task for due, and so asks at intervals. */
+  async #watch(): Promise<void> {
+    const envelope = [ORIGINAL_FORMAT, this.#name, undefined] as unknown as DefinedCall;
+    const { signal } = this.#closing;
+    const call = { envelope, after: () => null };
+    try {
+      for await (const next of new QueryWatch(this.#keeper.target, this.#settings.queue, () => call, {
+        signal,
+      })) {
+        this.#pace.onWatched(next as NextDue);
+        this.#wake();
+      }
+    } finally {
+      this.#pace.onWatched([0, 0]);
+      this.#wake();
+    }
+  }
+
+  /** The signals of a lease's tasks abort before the revocation, and before the expiry, so they do before any other claim. */
+  async #serveOneLease(): Promise<void> {
+    const { queue, ttlMs = DEFAULT_TTL_MS } = this.#settings;
+    await using lease = await this.#keeper.grant(ttlMs, true, { queue, signal: this.#closing.signal });
+    onAbort(lease.signal, (reason) => {
+      for (const attempt of [...this.#attempts])
+        if (attempt.lease === lease) attempt.interrupt('lost', reason);
+      this.#wake();
+    });
+    for (let round = 1; await this.#awaitRound(lease); round += 1) await this.#runRound(lease, round);
+  }
+
+  /** Resolves with false if the lease is of no further use. */
+  async #awaitRound(lease: HeldLease): Promise<boolean> {
+    for (lease.endIfLate(); !lease.hasEnded; lease.endIfLate()) {
+      if (this.#reports.length > 0) return true;
+      if (this.#isClosing && this.#attempts.size === 0) return false;
+      const waitMs = this.#free === 0 ? Infinity : this.#pace.waitMs(this.#keeper.leaderDateMs);
+      if (waitMs <= 0) return true;
+      await this.#pause(waitMs === Infinity ? waitMs : Math.min(waitMs, DATE_CHECK_MS));
+    }
+    return false;
+  }
+
+  get #free(): number {
+    const free = this.#isClosing ? 0 : this.#settings.concurrency - this.#attempts.size;
+    return Math.min(free, TASKS_PER_ROUND);
+  }
+
+  /** Repeats a round under its number until it has an answer, or the lease has ended. */
+  async #runRound(lease: HeldLease, number: number): Promise<void> {
+    const { signal } = lease;
+    for (let failures = 0, sizeMax = TASKS_PER_ROUND; !lease.hasEnded; failures += 1) {
+      const reports = this.#reports.slice(0, sizeMax);
+      const round: Round = [lease.id, number, Math.min(this.#free, sizeMax), reports];
+      const sentAt = this.#clock.now();
+      try {
+        const [, taken, rows] = await this.#keeper.send<RoundAnswer>([ORIGINAL_FORMAT, this.#name, round], {
+          signal,
+        });
+        const tookMs = this.#clock.now() - sentAt;
+        this.#reports.splice(0, taken);
+        this.#pace.onRound({ free: round[2], claimed: rows.length, reported: taken, tookMs });
+        for (const row of rows)
+          this.#start(decodeRow(bufferOf(row).toString('latin1') as Encoded) as TaskRow, lease);
+        // The tasks that end at once join the next round.
+        return await new Promise<void>((resolve) => this.#clock.endOfTurn(resolve));
+      } catch (error) {
+        if (isTooLarge(error)) sizeMax = 1;
+        this.#onRoundFailed(error, lease);
+        await sleep(this.#clock, backoffMs(RETRY, failures, this.#keeper.home.random), signal);
+      }
+    }
+  }
+
+  #onRoundFailed(error: unknown, lease: HeldLease): void {
+    if (lease.hasEnded) return;
+    if (isInstance(error, CommandRefused) && Object(error.details).reason === 'lease-lost')
+      lease.end('not-found');
+    else if (this.#onError(error)) lease.end('closed');
+  }
+
+  /** An earlier task of the same round can have closed the worker, or blocked the event loop for the rest of the lease. */
+  #start(row: TaskRow, lease: HeldLease): void {
+    lease.endIfLate();
+    if (lease.hasEnded || this.#isClosing) this.#reports.push([row.id, row.claim?.[0] as number, false]);
+    else {
+      const attempt = new Attempt(row, lease, this.#context);
+      this.#attempts.add(attempt);
+      void attempt.run();
+    }
+  }
+
+  /** Returns true if the error ends the worker. The closing of its node or client is an ordinary end. */
+  #onError(error: unknown): boolean {
+    const isClosed = isInstance(error, Closed);
+    if (!isClosed && !isInstance(error, InvalidOptions) && !FATAL_REASONS.includes(Object(error).reason)) {
+      this.#warn('call', error, `a worker of the queue ${this.#settings.queue} tries again after an error`);
+      return false;
+    }
+    if (!isClosed || error.reason !== 'closed') this.#failure ??= { error };
+    this.#close();
+    return true;
+  }
+
+  #warn(kind: string, err: unknown, message: string): void {
+    const { queue } = this.#settings;
+    this.#keeper.connection.problems.write(`${kind} ${queue}`, 'warn', () => [
+      { queue, err },
+      `${message}: ${messageOf(err)}`,
+    ]);
+  }
+
+  /** Waits for `#wake`, or for the delay. It resumes at the end of the turn, so that tasks that end together share a round. */
+  #pause(delayMs: number): Promise<void> {
+    if (delayMs !== Infinity) this.#timer.start(Math.ceil(delayMs), () => this.#wake());
+    return new Promise((resolve) => {
+      this.#resume = resolve;
+    });
+  }
+
+  #wake(): void {
+    this.#timer.stop();
+    if (this.#resume !== null) this.#clock.endOfTurn(this.#resume);
+    this.#resume = null;
+  }
+}
+
+function isTooLarge(error: unknown): boolean {
+  const { reason } = Object(error);
+  return reason === 'too-large' || (isInstance(error, CommandFailed) && reason === 'handler-failed');
+}
