@@ -6,7 +6,7 @@ import type { TaskRow } from './task-row.ts';
 
 /** The options of `queue`. They may change in any deploy. */
 export interface QueueOptions {
-  /** A task is dead once this many attempts have failed. Default: 20, which take at least half an hour. */
+  /** A task is dead once this many attempts have failed. Default: 20, which take about 30 to 60 minutes. */
   readonly attemptsMax?: number | undefined;
   /** The delay after the first failure. It doubles up to five minutes, and up to half of it is left out at random. Default: 1,000. */
   readonly retryMs?: number | undefined;
