@@ -1,8 +1,10 @@
 // These hooks connect the state machine of a definition to its plugin (src/definition/replica) and to the lab. They are not public.
 
+import type { PluginMetrics } from '../metrics/plugin-metrics.ts';
 import type { StateMachineHooks } from '../node/base/state-machine.ts';
 import { definitionMark } from '../node/runtime/plugin.ts';
 import type { Index } from '../raft/log/entry.ts';
+import type { CallCounts } from './call-counts.ts';
 import type { InputChecks } from './input-checks.ts';
 import type { Plan } from './plan.ts';
 import type { Leader, TaskTable } from './queues/task-table.ts';
@@ -43,6 +45,9 @@ export interface DefinedHooks {
   /** These two make up `warnings`. */
   stateWarnings(): string[];
   readonly slips: Slips;
+  readonly counts: CallCounts;
+  /** Returns the metrics named `raft_definition_*`. Their labels may hold only names that the code declares. */
+  metrics(): Partial<PluginMetrics>;
   /** Estimates the memory of the rows and the idempotency records. */
   memoryBytes(): number;
   /** Whether the log holds calls, or will once this code has activated its first version. */

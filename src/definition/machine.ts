@@ -12,6 +12,7 @@ import {
 import { whileUnwrapped } from '../node/runtime/plugin.ts';
 import type { Index } from '../raft/log/entry.ts';
 import { readRows } from './admin/read-rows.ts';
+import { CallCounts, type CallOutcome, outcomeOfAnswer, outcomeOfError } from './call-counts.ts';
 import { commandsIn, manifestOf } from './commands/manifest.ts';
 import { ReplayedCommands } from './commands/replayed-commands.ts';
 import type { DefinedCall, Outcome } from './envelope.ts';
@@ -45,6 +46,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
   readonly #plan: Plan;
   readonly #handlers: Handlers;
   readonly #database: Database;
+  readonly #counts: CallCounts;
   readonly #manifest: Store;
   /** Null if this code has `replicate: 'commands'`. */
   readonly #writes: LoggedWrites | null;
@@ -66,6 +68,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
     this.#version = plan.versions.min;
     this.#handlers = handlers;
     this.#database = database;
+    this.#counts = new CallCounts(plan);
     this.#writes = writes;
     this.#manifest = database.add('#manifest', CELL);
     const replaysCommands = (): boolean => writes === null || this.#replayed !== null;
@@ -93,6 +96,8 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
         warnings: () => [...this.#stateWarnings(), ...handlers.slips],
         stateWarnings: () => this.#stateWarnings(),
         slips: handlers.slips,
+        counts: this.#counts,
+        metrics: () => this.#counts.metrics(),
         replaysCommands,
         evaluation: writes === null ? undefined : this.#evaluationHooks(writes),
         track: (query, onStale) => database.track(query, onStale),
@@ -118,11 +123,31 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
         new Error(FOREIGN_LOG),
         'This replica has stopped. Restart it with the code that wrote the log.',
       );
+    if (this.#mode instanceof ReplayedCommands) return this.#replay(this.#mode, command, meta as TimedMeta);
+    this.#counts.onWritesApplied(meta);
     return this.#mode.apply(command, meta as TimedMeta);
   }
 
+  #replay(mode: ReplayedCommands, command: DefinedCall, meta: TimedMeta): unknown {
+    let outcome: CallOutcome = 'ok';
+    try {
+      return mode.apply(command, meta);
+    } catch (error) {
+      outcome = outcomeOfError(error);
+      throw error;
+    } finally {
+      this.#counts.onReplayed(meta, command, this.#handlers.idempotent.takeRepeated() ? 'repeated' : outcome);
+    }
+  }
+
   query(query: DefinedCall): Outcome {
-    return this.#handlers.query(query, this.#version);
+    let answer: Outcome | undefined;
+    try {
+      answer = this.#handlers.query(query, this.#version);
+      return answer;
+    } finally {
+      this.#counts.onQuery(query, answer === undefined ? 'failed' : outcomeOfAnswer(answer));
+    }
   }
 
   snapshot(): Iterable<Uint8Array> {

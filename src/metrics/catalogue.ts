@@ -209,6 +209,18 @@ export const metricCatalogue = {
     labels: ['handler'],
     help: "Calls and timers whose handler failed while this replica led a definition with replicate: 'writes'.",
   },
+  raft_definition_commands_total: {
+    kind: 'counter',
+    unit: 'count',
+    labels: ['command', 'outcome'],
+    help: "Number of a definition's commands that this replica appended as the leader, and then applied. Add up all members for the cluster's count.",
+  },
+  raft_definition_queries_total: {
+    kind: 'counter',
+    unit: 'count',
+    labels: ['query', 'outcome'],
+    help: "Number of times this replica ran a definition's query, for a read or a watch.",
+  },
   raft_sql_writes_refused_total: {
     kind: 'counter',
     unit: 'count',

@@ -5,6 +5,8 @@ import type { Metrics } from './catalogue.ts';
  * default.
  */
 export const pluginMetricDefaults: PluginMetrics = {
+  raft_definition_commands_total: [],
+  raft_definition_queries_total: [],
   raft_watches: 0,
   raft_watch_bytes: 0,
   raft_watch_runs_total: 0,
@@ -17,4 +19,7 @@ export const pluginMetricDefaults: PluginMetrics = {
   raft_sql_used_bytes: null,
 };
 
-export type PluginMetrics = Pick<Metrics, Extract<keyof Metrics, `raft_${'sql_' | 'watch'}${string}`>>;
+export type PluginMetrics = Pick<
+  Metrics,
+  Extract<keyof Metrics, `raft_${'definition_' | 'sql_' | 'watch'}${string}`>
+>;

@@ -111,7 +111,7 @@ beforeAll(async () => {
   await withCluster(failing, async (cluster) => {
     await restartWithHeaps(cluster, failing);
     eventsOf(cluster, 'handler-failed');
-    await Promise.allSettled([failing.bind(cluster.leader).bug()]);
+    await Promise.allSettled([failing.bind(cluster.leader).bug(), failing.bind(cluster.leader).total()]);
     capture(cluster.leader);
   });
   const served = new ServedCluster();

@@ -1,6 +1,7 @@
 import { withCommand } from '../../common/sessions/session-record.ts';
 import type { Appender } from '../../node/base/leader-stage.ts';
 import type { PluginBoot, PluginNode, RunningPlugin } from '../../node/runtime/plugin.ts';
+import type { CallCounts } from '../call-counts.ts';
 import { loggedCall } from '../envelope.ts';
 import type { DefinedHooks } from '../internals.ts';
 import type { EvaluationHooks } from '../writes/evaluation.ts';
@@ -22,9 +23,10 @@ export function startBoot(
   notices: SlowHandlerNotices,
 ): RunningPlugin {
   const { core, clock, actions } = boot;
-  const replayed = loggingCalls(boot.stamps ?? core);
+  const { counts } = defined;
+  const replayed = loggingCalls(boot.stamps ?? core, () => counts.onLeading(core.state.hardState.term));
   const { stage, services } = defined.evaluation
-    ? startHandlers(defined.evaluation, node, boot, { replayed, notices })
+    ? startHandlers(defined.evaluation, node, boot, { replayed, notices, counts })
     : { stage: replayed, services: [notices] };
   const announcer = new CommitAnnouncer(core.state, clock, actions.input);
   return {
@@ -39,12 +41,16 @@ function startHandlers(
   hooks: EvaluationHooks,
   node: PluginNode,
   boot: PluginBoot,
-  { replayed, notices }: { readonly replayed: Appender; readonly notices: SlowHandlerNotices },
+  {
+    replayed,
+    notices,
+    counts,
+  }: { readonly replayed: Appender; readonly notices: SlowHandlerNotices; readonly counts: CallCounts },
 ): RunningPlugin & { stage: Appender } {
   const { core, agreement } = boot;
   const { instruments, timed, queue } = node;
   const { state } = core;
-  const reports = new HandlerReports({ instruments, timed, notices }, boot);
+  const reports = new HandlerReports({ instruments, timed, notices, counts }, boot);
   const evaluator = new Evaluator(hooks, node, { ...boot, reports, replayed });
   const shares = new MemberShares({ evaluator, agreement, queue }, boot);
   // The leader's handlers delay every step of a commit. Without a margin, the calls that are served under overload time out too.
@@ -55,7 +61,7 @@ function startHandlers(
 }
 
 /** Returns the stage that the calls pass while the cluster replays commands. */
-function loggingCalls(next: Appender): Appender {
+function loggingCalls(next: Appender, onAppended: () => void): Appender {
   return {
     propose(now, proposals, ...rest) {
       const logged = proposals.map((proposal) => {
@@ -64,7 +70,9 @@ function loggingCalls(next: Appender): Appender {
         const payload = kind === 'command' ? loggedCall(given) : withCommand(given, loggedCall);
         return payload === given ? proposal : { kind, payload };
       });
-      return next.propose(now, logged, ...rest);
+      const result = next.propose(now, logged, ...rest);
+      if (result.accepted) onAppended();
+      return result;
     },
   };
 }

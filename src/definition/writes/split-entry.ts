@@ -44,6 +44,11 @@ export function splitEntry(bytes: Uint8Array): SplitEntry | null {
   return { command, resultFrom: outcomeAt + 2, resultTo: rowsAt };
 }
 
+/** Reads whether the entry's command was accepted. A failure looks like a refusal here. */
+export function outcomeOfEntry(bytes: Uint8Array): 'ok' | 'refused' {
+  return bytes[endOfValues(bytes, 2, 2, 0) + 1] === 1 ? 'ok' : 'refused';
+}
+
 /** Returns the position after the value at `at`. That is not before the end of the bytes if the value is unusual. */
 function endOf(bytes: Uint8Array, at: number, depth: number): number {
   if (at + 2 >= bytes.length || depth > DEPTH_MAX) return bytes.length;

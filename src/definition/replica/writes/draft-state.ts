@@ -170,7 +170,7 @@ export class DraftState {
 
   #evaluate(call: OpenedCall): Uint8Array {
     const evaluated = call(this.index + 1);
-    this.#reports.onHandler(evaluated);
+    this.#reports.onCommand(evaluated, { index: this.index + 1, term: this.term });
     return this.#entryOf(evaluated);
   }
 

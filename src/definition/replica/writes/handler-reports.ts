@@ -3,11 +3,16 @@ import type { BootService } from '../../../node/base/service.ts';
 import type { TimerRefused } from '../../../node/base/timed-hooks.ts';
 import type { PluginBoot, PluginNode } from '../../../node/runtime/plugin.ts';
 import type { Clock } from '../../../platform/clock.ts';
+import type { Position } from '../../../raft/log/entry.ts';
 import type { RaftOptions } from '../../../raft/options.ts';
+import type { CallCounts } from '../../call-counts.ts';
 import type { Evaluated } from '../../writes/evaluation.ts';
 import type { SlowHandlerNotices } from './slow-handler-notices.ts';
 
-type ReportParts = Pick<PluginNode, 'instruments' | 'timed'> & { readonly notices: SlowHandlerNotices };
+type ReportParts = Pick<PluginNode, 'instruments' | 'timed'> & {
+  readonly notices: SlowHandlerNotices;
+  readonly counts: CallCounts;
+};
 
 /** A handler can fail at the rate of its calls, so it causes one event of each kind in this time. */
 export const REPEAT_MS = 1000;
@@ -39,7 +44,13 @@ export class HandlerReports implements BootService {
     this.#beganAt = this.#clock.now();
   }
 
-  onHandler(evaluated: Evaluated): void {
+  /** @param position - The position of the command's entry. */
+  onCommand(evaluated: Evaluated, position: Position): void {
+    this.#parts.counts.onEvaluated(position, evaluated.handler, evaluated.outcome ?? 'ok');
+    this.#onHandler(evaluated);
+  }
+
+  #onHandler(evaluated: Evaluated): void {
     const beganAt = this.#beganAt;
     this.begin();
     const forMs = this.#beganAt - beganAt;
@@ -51,7 +62,7 @@ export class HandlerReports implements BootService {
     const { counts, refused } = this.#parts.timed;
     counts.fired += 1;
     if (evaluated.refusal !== undefined) refused.push({ ...timer, error: evaluated.refusal });
-    this.onHandler(evaluated);
+    this.#onHandler(evaluated);
   }
 
   afterDrain(): boolean {

@@ -1,0 +1,111 @@
+// Counts the commands and queries of a definition by name and outcome. Every replica applies each command, and a restart applies it
+// again. So only the replica that appended a command as the leader counts it, when it first applies it. A term has one leader, so
+// the sum over the members has each command at most once, and none whose entry was lost in an election.
+import { CommandRefused } from '../common/errors.ts';
+import type { MetricSample } from '../metrics/catalogue.ts';
+import { samplesOf } from '../metrics/labelled-samples.ts';
+import type { PluginMetrics } from '../metrics/plugin-metrics.ts';
+import { isInstance } from '../platform/thrown-value.ts';
+import type { Index, Position, Term } from '../raft/log/entry.ts';
+import type { Outcome } from './envelope.ts';
+import type { Plan } from './plan.ts';
+
+/** A command is `repeated` if the record of its idempotency key has answered it, so that no handler ran. */
+export type CallOutcome = 'ok' | 'refused' | 'failed' | 'repeated';
+
+type Tally = Partial<Record<CallOutcome, number>>;
+
+/** The label of all names that the code does not declare. A caller chooses those, and could otherwise add any number of series. */
+const UNDECLARED = '#undeclared';
+
+export const outcomeOfError = (error: unknown): CallOutcome =>
+  isInstance(error, CommandRefused) ? 'refused' : 'failed';
+
+export const outcomeOfAnswer = ([isAnswer]: Outcome): CallOutcome => (isAnswer === 1 ? 'ok' : 'refused');
+
+/** The counts of the commands, or of the queries. A name has no series before its first call, and then one for each outcome. */
+class Tallies {
+  readonly #declared: ReadonlyMap<string, unknown>;
+  readonly #zeros: Tally;
+  readonly #byName = new Map<unknown, Tally>();
+
+  constructor(declared: ReadonlyMap<string, unknown>, zeros: Tally) {
+    this.#declared = declared;
+    this.#zeros = zeros;
+  }
+
+  add(name: unknown, outcome: CallOutcome): void {
+    const tally = this.#byName.get(name) ?? this.#tallyOfNew(name);
+    tally[outcome] = (tally[outcome] ?? 0) + 1;
+  }
+
+  samples<Label extends string>(label: Label): MetricSample<Label | 'outcome'>[] {
+    return samplesOf(label, 'outcome', this.#byName as Map<string, Tally>);
+  }
+
+  #tallyOfNew(name: unknown): Tally {
+    // The key is the plan's own string, because a decoded one can be a slice that keeps its whole entry in memory.
+    const label = this.#declared.has(name as string)
+      ? this.#declared.keys().find((one) => one === name)
+      : UNDECLARED;
+    return this.#byName.getOrInsertComputed(label, () => ({ ...this.#zeros }));
+  }
+}
+
+export class CallCounts {
+  readonly #commands: Tallies;
+  readonly #queries: Tallies;
+  /** The latest term in which this replica has appended commands. */
+  #ledTerm: Term = 0;
+  /** The index of the last command that was counted. A replica that reopens its storage may apply it again. */
+  #countedIndex: Index = 0;
+  /** With `replicate: 'writes'`, the commands that have run in `#ledTerm`, and are not applied yet. */
+  readonly #evaluated = new Map<Index, readonly [name: string, outcome: CallOutcome]>();
+
+  constructor({ commands, queries }: Plan) {
+    this.#commands = new Tallies(commands, { ok: 0, refused: 0, failed: 0, repeated: 0 });
+    this.#queries = new Tallies(queries, { ok: 0, refused: 0, failed: 0 });
+  }
+
+  /** Called when this replica appends commands. If it leads again before it has applied those of an earlier term, they are not counted. */
+  onLeading(term: Term): void {
+    if (term === this.#ledTerm) return;
+    this.#ledTerm = term;
+    this.#evaluated.clear();
+  }
+
+  /** Called when the leader has run a command on its draft. */
+  onEvaluated({ index, term }: Position, name: string, outcome: CallOutcome): void {
+    this.onLeading(term);
+    this.#evaluated.set(index, [name, outcome]);
+  }
+
+  /** Called with each entry of `replicate: 'writes'`. */
+  onWritesApplied({ index, term }: Position): void {
+    if (this.#evaluated.size === 0) return;
+    // Terms never decrease in a log, so the remaining commands were lost.
+    if (term > this.#ledTerm) this.#evaluated.clear();
+    const command = term === this.#ledTerm ? this.#evaluated.get(index) : undefined;
+    if (command === undefined) return;
+    this.#evaluated.delete(index);
+    this.#commands.add(command[0], command[1]);
+  }
+
+  /** Called with each entry of `replicate: 'commands'`. */
+  onReplayed({ index, term }: Position, call: unknown, outcome: CallOutcome): void {
+    if (term !== this.#ledTerm || index <= this.#countedIndex) return;
+    this.#countedIndex = index;
+    this.#commands.add(Object(call)[1], outcome);
+  }
+
+  onQuery(call: unknown, outcome: CallOutcome): void {
+    this.#queries.add(Object(call)[1], outcome);
+  }
+
+  metrics(): Partial<PluginMetrics> {
+    return {
+      raft_definition_commands_total: this.#commands.samples('command'),
+      raft_definition_queries_total: this.#queries.samples('query'),
+    };
+  }
+}
