@@ -9,7 +9,8 @@ import type { RestoredCluster, RestoreOptions } from '../storage/offline/restore
  *
  * All directories appear together once their content is durable, or none does.
  *
- * A group of `kontiki/coordination` gets a floor for its fencing tokens, and first waits for the former cluster's locks.
+ * A group of `kontiki/coordination` gets a floor for its fencing tokens, and first waits for the former cluster's locks. A
+ * definition waits for its leases and workers.
  *
  * @throws RecoveryRefused: `wrong-options`, `target-exists`, `unreadable`, `not-a-backup`, `other-version`,
  *   `damaged`.
@@ -32,7 +33,8 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
  * All directories appear together once their content is durable, or none does. The recovery needs disk space
  * for a copy of one survivor, plus the result.
  *
- * A group of `kontiki/coordination` gets a floor for its fencing tokens, and first waits for the former cluster's locks.
+ * A group of `kontiki/coordination` gets a floor for its fencing tokens, and first waits for the former cluster's locks. A
+ * definition waits for its leases and workers.
  *
  * @throws RecoveryRefused: `wrong-options`, `target-exists`, `unreadable`, `in-use`, `other-cluster`,
  *   `several-groups`, `nothing-to-recover`, or `damaged` if no survivor is usable.

@@ -12,11 +12,10 @@ const newCluster = {
   },
   '--service': 'create directories that start() opens; implied by the backup or directory of a service',
   '--token-floor <n>':
-    'fencing tokens continue above this number; the default, date, is the microseconds since 1970',
+    'the fencing tokens of locks continue above this number; the default, date, is the microseconds since 1970',
   '--wait-for-leases':
-    'wait for all leases of the former cluster, however long; by default, for those of locks, up to a minute',
-  '--no-wait-for-leases':
-    'do not wait, because the holders of locks have stopped, or the result is only a trial',
+    'wait for all leases of the former cluster, however long; by default, for those of locks and of a definition, up to a minute',
+  '--no-wait-for-leases': 'do not wait, because the holders have stopped, or the result is only a trial',
   '--json': 'print the result as JSON',
 } as const;
 

@@ -38,6 +38,6 @@ export function floorOptionsOf(args: LockArguments, env: CliEnvironment, signal:
 /** Applies the options to a single group. */
 export function preparationOf(args: LockArguments, env: CliEnvironment, signal: AbortSignal): PrepareState {
   return prepareGroup(floorOptionsOf(args, env, signal), (tokenFloor) =>
-    env.printError(`Fencing tokens continue above ${tokenFloor}.\n`),
+    env.printError(`The fencing tokens of locks continue above ${tokenFloor}.\n`),
   );
 }

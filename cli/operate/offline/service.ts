@@ -45,7 +45,8 @@ export function formatNewService(
     ...groups.map(({ group, clusterId }) => `Created cluster ${clusterId} for group ${group}.`),
     tokenFloor === undefined
       ? 'This is a new service: it has no keys or job records, and its fencing tokens begin at 1.'
-      : `Fencing tokens continue above ${tokenFloor}.`,
+      : `The fencing tokens of locks continue above ${tokenFloor}, and a definition's meta.token from the new leader's date.\n` +
+        'Its meta.index and its own counters go back with the data, so do not fence with them.',
     ...table(rows),
     'Stop every former member first. Then make each directory the KONTIKI_DIRECTORY of its member, owned by the user that',
     'runs the service. Move any former data away, instead of copying over it. Start the members with',

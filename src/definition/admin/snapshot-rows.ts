@@ -10,7 +10,27 @@ export type StoredTable = Omit<TableSummary, 'bytes'>;
 export type OnRow = (table: StoredTable, sortKey: string, row: unknown) => Promise<void> | undefined;
 
 /** Passes on the rows of all tables but the internal ones. @throws InvalidOptions if the snapshot has no keys. */
-export async function forEachRow(chunks: AsyncIterable<Uint8Array>, onRow: OnRow): Promise<void> {
+export function forEachRow(chunks: AsyncIterable<Uint8Array>, onRow: OnRow): Promise<void> {
+  return forEachStoredRow(chunks, (table, key, row) =>
+    isInternal(table) ? undefined : onRow(withKind(table, key, row), key, row),
+  );
+}
+
+/** Passes on the rows of the internal tables. Their names sort first, so this reads no further. */
+export async function forEachInternalRow(chunks: AsyncIterable<Uint8Array>, onRow: OnRow): Promise<void> {
+  const end = new Error('the internal tables have ended');
+  try {
+    await forEachStoredRow(chunks, (table, key, row) =>
+      isInternal(table) ? onRow(table, key, row) : Promise.reject(end),
+    );
+  } catch (error) {
+    if (error !== end) throw error;
+  }
+}
+
+const isInternal = ({ name }: StoredTable): boolean => name.startsWith('#');
+
+async function forEachStoredRow(chunks: AsyncIterable<Uint8Array>, onRow: OnRow): Promise<void> {
   let table: StoredTable = { name: '', kind: 'table', rows: 0 };
   let itemsLeft = 0;
   let key = '';
@@ -24,7 +44,7 @@ export async function forEachRow(chunks: AsyncIterable<Uint8Array>, onRow: OnRow
     }
     itemsLeft -= 1;
     if (itemsLeft % 2 === 1) key = item as string;
-    else if (!table.name.startsWith('#')) return onRow(withKind(table, key, item), key, item);
+    else return onRow(table, key, item);
   });
   if (itemsLeft > 0) throw new Error(`the snapshot ends before the table ${table.name} is complete`);
 }

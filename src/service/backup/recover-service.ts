@@ -11,6 +11,7 @@ import {
 } from '../../storage/offline/recover-cluster.ts';
 import type { RecoveryAccount } from '../../storage/offline/recovery-report.ts';
 import { joinedGroupsIn } from '../../storage/offline/survivor.ts';
+import { definitionLeases } from './definition-leases.ts';
 import { type NewService, refuseOtherGroups, writeNewService } from './new-service.ts';
 import { type FloorOptions, withTokenFloor } from './token-floor.ts';
 
@@ -42,9 +43,11 @@ export function recoverService(options: ServiceRecoverOptions): Promise<ServiceR
     const phrase = `lose-what-the-survivors-lack-${checksum.toString(16).padStart(8, '0')}`;
     if (confirm !== phrase) return { value: { accounts, phrase, service: null }, publish: false };
     const { backend, shards } = coordination.account.chosen.identity;
+    const machine = others.find(({ account }) => account.group === 'machine');
+    const holders = (await machine?.withState(definitionLeases)) ?? null;
     const service = await writeNewService({ folder, members, backend, shards, platform }, async (add) => {
       const created = await coordination.withState(async (recovered) => {
-        const { state, tokenFloor } = await withTokenFloor(recovered, options);
+        const { state, tokenFloor } = await withTokenFloor(recovered, options, holders);
         return { groups: [await add(state)], tokenFloor };
       });
       for (const plan of others) created.groups.push(await plan.withState(add));

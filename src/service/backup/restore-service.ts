@@ -5,6 +5,7 @@ import { type VerifiedFile, withBackupGroups } from '../../storage/offline/backu
 import { refuseBadMembers } from '../../storage/offline/new-members.ts';
 import { type RestoreOptions, refuseBadShards, restoredState } from '../../storage/offline/restore-backup.ts';
 import { buildStaged } from '../../storage/offline/staging.ts';
+import { definitionLeases } from './definition-leases.ts';
 import { type NewService, refuseOtherGroups, writeNewService } from './new-service.ts';
 import { type FloorOptions, withTokenFloor } from './token-floor.ts';
 
@@ -56,7 +57,13 @@ async function restoreFiles(
   }
   const takenAt = files.find(({ service }) => service !== null)?.service?.takenAt;
   return buildStaged(platform.disk, out, async ({ result: folder }) => {
-    const { state, tokenFloor } = await withTokenFloor(restoredState(coordination), { ...options, takenAt });
+    const machine = backups[names.indexOf('machine')];
+    const holders = machine === undefined ? null : await definitionLeases(restoredState(machine));
+    const { state, tokenFloor } = await withTokenFloor(
+      restoredState(coordination),
+      { ...options, takenAt },
+      holders,
+    );
     const groups = await writeNewService({ folder, members, backend, shards, platform }, async (add) => {
       const added = [await add(state)];
       for (const backup of backups) if (backup !== coordination) added.push(await add(restoredState(backup)));

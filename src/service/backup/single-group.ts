@@ -11,7 +11,9 @@ import {
   type RestoreOptions,
   restorePrepared,
 } from '../../storage/offline/restore-backup.ts';
+import { definitionLeases } from './definition-leases.ts';
 import { holdsCoordination } from './holds-coordination.ts';
+import { outwait } from './lease-wait.ts';
 import { type FloorOptions, withTokenFloor } from './token-floor.ts';
 
 /** See `restoreBackup`. A simulation calls this instead, because it cannot wait for a module to load. */
@@ -33,7 +35,7 @@ function preparationOf({
   return prepareGroup({ platform: platform ?? nodeStoragePlatform(), signal, tokenFloor, waitForLeases });
 }
 
-/** Keeps the locks of a restored or recovered group apart from those of the former one. Any other state machine is unchanged. */
+/** Keeps the locks and leases of a restored or recovered group apart from those of the former one. Only coordination's state changes. */
 export function prepareGroup(options: FloorOptions, onFloor?: (tokenFloor: number) => void): PrepareState {
   return async (state) => {
     if (await holdsCoordination(state)) {
@@ -41,10 +43,18 @@ export function prepareGroup(options: FloorOptions, onFloor?: (tokenFloor: numbe
       onFloor?.(raised.tokenFloor);
       return raised.state;
     }
-    if (options.tokenFloor === undefined && !options.waitForLeases) return state;
-    throw new RecoveryRefused(
-      'wrong-options',
-      `the group ${state.group} does not hold the locks of kontiki/coordination, so it takes neither a floor for tokens nor a wait for leases. Leave those options out`,
-    );
+    const holders = await definitionLeases(state);
+    if (options.tokenFloor !== undefined || (options.waitForLeases && holders === null)) {
+      const refused =
+        holders === null
+          ? 'neither a floor for tokens nor a wait for leases. Leave those options out'
+          : "no floor for tokens. A definition's tokens continue from the date of its first leader";
+      throw new RecoveryRefused(
+        'wrong-options',
+        `the group ${state.group} does not hold the locks of kontiki/coordination, so it takes ${refused}`,
+      );
+    }
+    if (holders !== null) await outwait([holders], options);
+    return state;
   };
 }

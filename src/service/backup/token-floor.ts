@@ -4,15 +4,13 @@
 
 import { msgpackCodec } from '../../common/codec/command-codec.ts';
 import { type CoordinationCommand, LIMITS } from '../../coordination/protocol.ts';
-import { sleep } from '../../platform/timer.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import type { Entry } from '../../raft/log/entry.ts';
 import type { CommandProposal } from '../../raft/log/proposal.ts';
-import type { StoragePlatform } from '../../storage/disk/storage-platform.ts';
 import { RecoveryRefused } from '../../storage/errors.ts';
 import type { ClusterBootstrap, FormerLockOptions, InitialState } from '../../storage/offline/new-cluster.ts';
 import { encodeTimeRecord } from '../../storage/time-record.ts';
-import { leaseWaitMs } from './lease-wait.ts';
+import { type FormerHolders, outwait, type WaitOptions } from './lease-wait.ts';
 import { type Replayed, replayCoordination } from './replay-coordination.ts';
 
 const TOKENS_PER_MS = 1000;
@@ -23,11 +21,7 @@ const EARLIEST_DATE = Date.UTC(2025, 0);
 const OVERRIDE =
   'pass --token-floor, or `tokenFloor` in a program, with a number above every token that was ever granted';
 
-export interface FloorOptions extends FormerLockOptions {
-  readonly platform: StoragePlatform;
-  readonly signal?: AbortSignal | undefined;
-  /** Carries out the wait for the former cluster's leases, for a caller that announces it. Default: a plain sleep. */
-  readonly wait?: ((waitMs: number) => Promise<void>) | undefined;
+export interface FloorOptions extends FormerLockOptions, WaitOptions {
   /** The date of the backup, if it is known. */
   readonly takenAt?: number | undefined;
 }
@@ -37,11 +31,13 @@ export interface FloorOptions extends FormerLockOptions {
  * member starts with them in its log, so no command of the new cluster can precede them. They use only commands of version 1, so
  * they need no activation.
  *
+ * @param others - The holders in the service's definition, which share the wait.
  * @throws RecoveryRefused if the date gives no floor, the floor is out of range, or the wait needs a choice.
  */
 export async function withTokenFloor(
   state: InitialState,
   options: FloorOptions,
+  others: FormerHolders | null = null,
 ): Promise<{ readonly state: InitialState; readonly tokenFloor: number }> {
   const { platform, signal, takenAt } = options;
   const replayed = await replayCoordination(state, platform, signal);
@@ -58,9 +54,7 @@ export async function withTokenFloor(
       `the floor for fencing tokens is ${tokenFloor}, expected ${lastToken + 1} to ${highest}${source}`,
     );
   }
-  const waitMs = leaseWaitMs(replayed, options.waitForLeases);
-  if (waitMs > 0) await (options.wait?.(waitMs) ?? sleep(platform.clock, waitMs, signal));
-  signal?.throwIfAborted();
+  await outwait([{ ...replayed, hasTokens: lastToken > 0 }, ...(others === null ? [] : [others])], options);
   async function* entries(bootstrap: ClusterBootstrap): AsyncGenerator<readonly Entry[]> {
     yield* state.entries(bootstrap);
     const { clusterId } = bootstrap;

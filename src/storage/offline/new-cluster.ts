@@ -27,13 +27,13 @@ export interface InitialState {
   entries(bootstrap: ClusterBootstrap): AsyncIterable<readonly Entry[]>;
 }
 
-/** The options of a restore or recovery for a group of `kontiki/coordination`. See docs/reference/recovery.md. */
+/** The options of a restore or recovery for a group of `kontiki/coordination` or of a definition. See docs/reference/recovery.md. */
 export interface FormerLockOptions {
-  /** Fencing tokens continue above this number. Default: the number of microseconds since 1970. */
+  /** The fencing tokens of locks continue above this number. Default: the number of microseconds since 1970. */
   readonly tokenFloor?: number | undefined;
   /**
    * Whether to wait until all leases of the former cluster, which must be stopped, have expired. Default: it waits for
-   * those of locks and elections, and is refused if that would take more than a minute.
+   * those of locks, elections and a definition, and is refused if that would take more than a minute.
    */
   readonly waitForLeases?: boolean | undefined;
 }

@@ -139,7 +139,7 @@ export const serviceMutants: readonly Mutant[] = [
     source: 'docs/reference/recovery.md: leases of the former cluster',
     testOnly: true,
     file: 'src/service/backup/lease-wait.js',
-    edits: [{ find: 'Math.max(lockTtlMaxMs, TTL_MS_MIN)', plant: 'lockTtlMaxMs' }],
+    edits: [{ find: 'forLocksMs = Math.max(DEFAULT_TTL_MS, ', plant: 'forLocksMs = Math.max(0, ' }],
   },
   {
     name: 'restore-leaves-a-single-group-unchanged',

@@ -2,7 +2,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { Coordinator, coordination } from '../../../../src/coordination/index.ts';
-import { RaftNode } from '../../../../src/index.ts';
+import { defineStateMachine, RaftNode } from '../../../../src/index.ts';
 import { fileStorage, recoverCluster, restoreBackup } from '../../../../src/storage-api/index.ts';
 import { memoryNetwork } from '../../../../src/transport/index.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
@@ -65,6 +65,61 @@ async function create(command: string, source: { backup: string; directory: stri
   expect(existsSync(out)).toBe(outcome.code === 0);
   return { ...outcome, waitedS, directory: join(out, 'a') };
 }
+
+const definition = defineStateMachine({
+  tables: {},
+  commands: { token: (_db, _, { token }) => token, nothing() {} },
+});
+
+/** Like `run`, for a definition. */
+async function runDefinition(directory: string, use) {
+  await using node = await RaftNode.open({
+    id: 'a',
+    bootstrap: { members: [{ id: 'a', address }] },
+    storage: fileStorage({ directory }),
+    transport: memoryNetwork().transport(address),
+    stateMachine: definition.create(),
+  });
+  await node.waitForLeader();
+  const result = await use(node);
+  const backup = newPath();
+  writeFileSync(backup, await bytesOf(node.backup()));
+  return { result, backup, directory };
+}
+
+describe.each(['restore', 'recover'])('%s of a definition', (command) => {
+  const leaseOf = (ttlMs) => (node) => definition.lease(node, { ttlMs });
+  const token = (node) => definition.bind(node).token();
+
+  it('repeats no token, and refuses the leases of the former cluster', async () => {
+    const source = await runDefinition(newPath(), leaseOf(20_000));
+    const next = async (use) => (await runDefinition((await create(command, source)).directory, use)).result;
+    const first = await next(token);
+    expect(first).toBeGreaterThan(source.result.id);
+    const second = await next(async (node) => {
+      const late = [{ format: 3, lease: source.result.id }, 'nothing', undefined];
+      await expect(node.propose(late)).rejects.toMatchObject({ details: { reason: 'lease-lost' } });
+      const later = await token(node);
+      await expect(node.propose(late)).rejects.toMatchObject({ details: { reason: 'lease-lost' } });
+      return later;
+    });
+    expect(second).toBeGreaterThan(first);
+  });
+
+  it.each([
+    ['it has made no token', 0, (node) => definition.bind(node).nothing()],
+    ['its long lease has ended', 10, async (node) => (await leaseOf(3_600_000)(node)).revoke()],
+    ['it has a lease of 20 s', 20, leaseOf(20_000)],
+  ])('if %s, waits %d s', async (_, waitedS, use) => {
+    expect(await create(command, await runDefinition(newPath(), use))).toMatchObject({ code: 0, waitedS });
+  });
+
+  it('asks before it waits for over a minute', async () => {
+    const source = await runDefinition(newPath(), leaseOf(61_000));
+    expect(await create(command, source)).toMatchObject({ code: 2 });
+    expect(await create(command, source, '--wait-for-leases')).toMatchObject({ code: 0, waitedS: 61 });
+  });
+});
 
 describe.each(['restore', 'recover'])('%s of one group', (command) => {
   it('repeats no token', async () => {

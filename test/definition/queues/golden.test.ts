@@ -1,0 +1,100 @@
+import { expect, it } from 'vitest';
+import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
+import { decodeRow } from '../../../src/definition/tables/row-reader.ts';
+import { TimerTable } from '../../../src/node/time/timer-table.ts';
+import { goldenFile } from '../../golden-file.ts';
+import { LoneReplica } from '../lone-replica.ts';
+import { office } from './office.ts';
+
+const DATE = Date.UTC(2027, 0);
+const codec = msgpackCodec();
+const hex = (bytes) => Buffer.from(bytes).toString('hex');
+
+/** Leads a replica as the cluster with this id and date, from this index on. */
+function lead(replica, { clusterId = 'first', time = DATE, index = 0 } = {}) {
+  const draft = replica.internals.evaluation.draft({
+    version: 1,
+    clusterId,
+    entryBytesMax: 100_000,
+    timers: new TimerTable(),
+    sequences: new Map(),
+    newStamp: () => ({ time, seed: 'ab'.repeat(32) }),
+    lagMs: () => 0,
+    shortage: () => null,
+  });
+  draft.reset();
+  const entries = [];
+  const apply = ({ entry }) => {
+    entries.push(hex(entry));
+    return replica.apply(entry);
+  };
+  return {
+    entries,
+    call: (name, input, head: unknown = 3) =>
+      apply(draft.open('n1', codec.encode([head, name, input]), false)(index + entries.length)),
+    fire: (timer) => apply(draft.fire(timer, index + entries.length)),
+  };
+}
+
+const start = () => LoneReplica.start(office({ attemptsMax: 1 }), 1);
+const snapshotOf = (replica) => hex(Buffer.concat([...replica.machine.snapshot()]));
+
+/** Leaves a task in each state, the lease of a worker, and a lease with a shard. */
+async function record() {
+  const replica = await start();
+  const { entries, call } = lead(replica);
+  for (const id of ['done', 'dead', 'running', 'waiting']) call('add', [{ to: id }, { id }]);
+  call('add', [null, { when: 1000, group: 'g' }]);
+  const [, [owner]] = call('#lease', ['grant', 5000, null], { format: 3, caller: 'agent' });
+  call('take', 'a', { format: 3, lease: owner });
+  const [, [worker]] = call('#lease', ['grant', 10_000, 'mail']);
+  call('mail/', [worker, 1, 3, []]);
+  const [token] = replica.db.mail.get('done').claim;
+  call('finish', undefined, { format: 3, task: ['mail', 'done', token] });
+  call('mail/', [worker, 2, 0, [['dead', token, 'failed']]]);
+  return { entries, owner, worker, snapshot: snapshotOf(replica) };
+}
+
+const golden = async () =>
+  JSON.parse(
+    String(
+      await goldenFile(
+        'definition/queues-1.json',
+        async () => `${JSON.stringify(await record(), null, 2)}\n`,
+      ),
+    ),
+  );
+
+async function restored() {
+  const replica = await start();
+  await replica.machine.restore([Buffer.from((await golden()).snapshot, 'hex')], { version: 1 });
+  return replica;
+}
+
+it('tasks, leases and tokens are written as in the golden file', async () => {
+  expect(await record()).toEqual(await golden());
+});
+
+it('the workers and the leases of the golden snapshot continue', async () => {
+  const [replica, { owner, worker }] = [await restored(), await golden()];
+  const { call, fire } = lead(replica, { index: 100 });
+  const [, , [row]] = call('mail/', [worker, 3, 5, []]);
+  expect(decodeRow(Buffer.from(row).toString('latin1'))).toMatchObject({ payload: { to: 'waiting' } });
+  for (const lease of [owner, worker]) fire(`#lease:${lease}`);
+  expect(replica.db.shards.size).toBe(0);
+  expect(replica.db.mail.list({ index: 'state', prefix: ['dead'] }).map(({ id }) => id)).toEqual([
+    'dead',
+    'running',
+    'waiting',
+  ]);
+});
+
+it.each([
+  ['right', DATE + 1000],
+  ['behind', 0],
+  ['centuries ahead', DATE * 10],
+])('the tokens of a new cluster whose clock is %s are exact, and above all earlier ones', async (_, time) => {
+  const { token } = lead(await restored(), { clusterId: 'second', time, index: 20 }).call('note', 1);
+  const former = lead(await restored(), { index: 100_000 }).call('note', 1);
+  expect([token > former.token, Number.isSafeInteger(token)]).toEqual([true, true]);
+});
