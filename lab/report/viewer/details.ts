@@ -1,6 +1,7 @@
 import type { Lane, TimelineData } from '../page/timeline.ts';
 import { binMsOf, latencyAt } from './charts.ts';
 import { type Band, FAULT_ROW, type Layout } from './layout.ts';
+import { type DrawnTransit, failureOf, transitAt } from './messages.ts';
 import { lowerBound, type Operations } from './operations.ts';
 import type { Span } from './span.ts';
 
@@ -11,6 +12,8 @@ export interface View {
   readonly operations: Operations;
   readonly span: Span;
   readonly msPerPx: number;
+  /** The messages and disk writes that are drawn. There are none unless the view is zoomed in. */
+  readonly transits: readonly DrawnTransit[];
 }
 
 /** The distance within which the pointer finds a call or a short fault. */
@@ -25,6 +28,8 @@ export async function detailsAt(view: View, atMs: number, y: number): Promise<st
   const { timeline, layout, operations } = view;
   const isIn = (band: Band | null | undefined): boolean =>
     band != null && y >= band.top && y < band.top + band.height;
+  const transit = transitNear(view, atMs, y);
+  if (transit !== null) return describeTransit(transit);
   const called = calledNear(view, atMs, y);
   if (called !== null) {
     const { what, calledMs, tookMs } = await operations.at(called);
@@ -58,6 +63,17 @@ export function calledNear({ operations, layout, msPerPx }: View, atMs: number, 
     if (px < nearest.px) nearest = { px, at };
   }
   return nearest.at;
+}
+
+export function transitNear({ transits, span, msPerPx }: View, atMs: number, y: number): DrawnTransit | null {
+  return transitAt(transits, (atMs - span.fromMs) / msPerPx, y);
+}
+
+function describeTransit(drawn: DrawnTransit): string[] {
+  const { line, atMs } = drawn.step;
+  const { untilMs } = drawn.transit;
+  const outcome = untilMs === null ? failureOf(drawn) : `took ${(untilMs - atMs).toFixed(3)} ms`;
+  return [line, `at ${(atMs / 1000).toFixed(6)} s, ${outcome}`];
 }
 
 function rolesAt({ replica, roles, impairments }: Lane, atMs: number): string[] {

@@ -1,11 +1,11 @@
 import type { TimelineData } from '../page/timeline.ts';
 import { drawAxis, drawIndexes, drawLatencies, drawOutage, drawThroughput } from './charts.ts';
 import { showMoment } from './cursor.ts';
-import { calledNear, detailsAt, type View } from './details.ts';
+import { calledNear, detailsAt, transitNear, type View } from './details.ts';
 import { listen } from './gestures.ts';
 import { drawFaults, drawLanes } from './lanes.ts';
 import { type Layout, layoutOf } from './layout.ts';
-import { drawTransits } from './messages.ts';
+import { type DrawnTransit, drawTransits } from './messages.ts';
 import { Operations } from './operations.ts';
 import { Painter } from './painter.ts';
 import { around, moved, type Span, zoomed } from './span.ts';
@@ -38,6 +38,7 @@ export class Viewer {
    * part of the timeline.
    */
   #near: { readonly span: Span; readonly steps: readonly Step[] } | null = null;
+  #transits: readonly DrawnTransit[] = [];
   #frame = 0;
   #summaryTimer = 0;
 
@@ -94,6 +95,7 @@ export class Viewer {
       operations: this.#operations,
       span: this.#span,
       msPerPx,
+      transits: this.#transits,
     };
   }
 
@@ -122,10 +124,12 @@ export class Viewer {
   }
 
   /**
-   * Selects the time of the client operation or event that is nearest to a click on the timeline. When zoomed
+   * Selects the time of the message, client operation or event that is nearest to a click on the timeline. When zoomed
    * in, only events of the replica whose row was clicked are considered.
    */
   async #pick(atMs: number, y: number | null): Promise<void> {
+    const transit = y === null ? null : transitNear(this.#view, atMs, y);
+    if (transit !== null) return this.#goTo(transit.step.atMs);
     const called = y === null ? null : calledNear(this.#view, atMs, y);
     if (called !== null) {
       await this.#goTo(this.#operations.calledMs[called] ?? atMs);
@@ -189,8 +193,8 @@ export class Viewer {
     drawAxis(painter, layout);
     drawFaults(painter, timeline, layout, isZoomedIn);
     drawLanes(painter, timeline, layout, isZoomedIn);
-    if (isZoomedIn)
-      drawTransits(painter, timeline, { layout, steps: this.#nearSteps(), cursorMs: this.#cursorMs });
+    const steps = isZoomedIn ? this.#nearSteps() : [];
+    this.#transits = drawTransits(painter, timeline, { layout, steps, cursorMs: this.#cursorMs });
     drawLatencies(painter, this.#operations, layout);
     drawThroughput(painter, this.#operations, layout, timeline.operationsName);
     drawIndexes(painter, timeline, layout);

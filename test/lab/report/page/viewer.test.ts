@@ -185,6 +185,55 @@ itInBrowser('the details of a fault, a replica, a call and a chart appear at the
   await tooltip.waitFor({ state: 'hidden' });
 });
 
+itInBrowser('a zoomed report names the message at the pointer, and no label covers another', async (open) => {
+  const recorded = await recordedRun(
+    `cluster: {replicas: 7}\nduration: 2s\ntimeline: [{at: 500ms, for: 1s, crash: leader}]`,
+  );
+  const page = await open(fileOf(recorded), { viewport: { width: 1366, height: 1200 } });
+  await page.getByText('0.000 s to').waitFor();
+  // Each frame sets the canvas's width first.
+  await page.evaluate(`{
+    const canvas = document.querySelector('canvas');
+    const context = canvas.getContext('2d');
+    const { fillText, scale, moveTo } = context;
+    context.moveTo = (x, y) => ((context.from = { x, y }), moveTo.call(context, x, y));
+    // Only the head of an arrow is a filled path.
+    context.fill = () => heads.push(context.from);
+    context.scale = (...args) => ((window.texts = []), (window.heads = []), scale.apply(context, args));
+    context.fillText = (text, x, y) => (texts.push({ text, x, y, end: x + context.measureText(text).width }), fillText.call(context, text, x, y));
+  }`);
+  await page.getByRole('button', { name: /elected in term 3/ }).click();
+  await page.waitForFunction('window.texts?.some(({ text }) => /Vote|Append/.test(text))');
+  const texts = await page.evaluate<{ text: string; x: number; y: number; end: number }[]>('texts');
+  const labels = texts.filter(({ text }) => /^(lost|write|[A-Z][a-z]+[A-Z]|Heartbeat)/.test(text));
+  expect(labels).not.toEqual([]);
+  const { lanes } = layoutOf(buildPageData(recorded.result, recorded.recording).timeline);
+  for (const one of labels) {
+    const covered = texts.filter(({ x, y, end }) => x < one.end && one.x < end && Math.abs(y - one.y) < 12);
+    expect(covered).toEqual([one]);
+    const bars = lanes.map((lane) => barOf(lane, true));
+    expect(bars.filter(({ top, height }) => one.y + 6 > top && one.y - 6 < top + height)).toEqual([]);
+  }
+  await page.keyboard.press('Escape');
+  await page.locator('#moment .states').waitFor({ state: 'hidden' });
+  await page.evaluate(
+    'new Promise((resolve) => requestAnimationFrame(() => requestAnimationFrame(resolve)))',
+  );
+  const [label] = (await page.evaluate<typeof texts>('texts')).filter(({ text }) =>
+    /^(lost: )?([A-Z][a-z]+[A-Z]|Heartbeat)/.test(text),
+  );
+  const box = await page.locator('canvas').boundingBox();
+  const head = await page.evaluate<{ x: number; y: number }>('heads.find(({ x }) => x > 100 && x < 1200)');
+  for (const { x, y } of [{ x: label.x + 20, y: label.y }, head]) {
+    await page.mouse.move(5, 5);
+    await page.mouse.move(box.x + x, box.y + y);
+    await page
+      .getByRole('tooltip')
+      .filter({ hasText: /^n\d -> n\d .* s, (took|lost)/ })
+      .waitFor({ timeout: 5000 });
+  }
+});
+
 itInBrowser('the keys of a report need no click, and a click answers inside the window', async (open) => {
   const { page, pointAt } = await onLaptop(open);
   await page.keyboard.press('+');
