@@ -64,7 +64,7 @@ export function injectFault(
     case 'state-machine':
       return injectStateMachineFault(fault, on, world);
     case 'hand-over':
-      return injectTransfer(on, world);
+      return injectTransfer(on, world, fault.on.kind === 'ids');
     default:
       return {
         what: `${describeFeatureFault(fault)} ${on.join(', ')}`,
@@ -73,11 +73,14 @@ export function injectFault(
   }
 }
 
-function injectTransfer(on: readonly NodeId[], world: World): ActiveFault {
+function injectTransfer(on: readonly NodeId[], world: World, isNamed: boolean): ActiveFault {
   const what = `hand-over: to ${on.join(', ')}`;
   const leader = world.leader();
   for (const id of on) world.transferLeadership(id);
   if (leader === null) return { what, ...skipped('there was no leader') };
+  // The seed decides who leads. A step that names its replica asks for that leader, and has then reached its goal.
+  if (isNamed && on.every((id) => id === leader))
+    return { what: `${what}, which leads already`, ...effective() };
   const hasSuccessor = on.some((id) => id !== leader && world.replicas.includes(id));
   return { what, ...(hasSuccessor ? effective() : skipped('the target was the leader, or not a voter')) };
 }

@@ -176,7 +176,7 @@ const unmount = faultWithoutSettings('unmount').describe(
 );
 
 const transferLeadership = faultWithoutSettings('hand-over').describe(
-  'Asks the leader to transfer leadership to the selected replica. The leader may refuse. This fault ends by itself, so it takes no `for`.',
+  'Asks the leader to transfer leadership to the selected replica. The leader may refuse. A replica that is named by its id may lead already. This fault ends by itself, so it takes no `for`.',
 );
 
 const membershipKinds = ['add', 'add-learners', 'promote', 'demote', 'remove', 'replace', 'update'] as const;

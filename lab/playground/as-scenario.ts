@@ -1,5 +1,6 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Action } from './action.ts';
+import { failedRequests } from './outcomes.ts';
 import { Run } from './run.ts';
 import type { World } from './world.ts';
 
@@ -27,22 +28,29 @@ const TRAILING_MS = 5000;
 /** The time that a scenario gets for an election of its own, before its leadership moves to the playground's leader. */
 const ELECTION_MS = 2000;
 const TRANSFER_MS = 500;
+/** The time before the first step. A run whose clients were never served before its faults is undecided. */
+const LEAD_IN_MS = 1000;
 
 /**
  * Exports the user's playground actions so far as a scenario file for `kontiki run`. The file names replicas by their ids.
  * A scenario's run elects leaders of its own, so the file also transfers the leadership to each of the playground's
  * leaders. Proposals are left to the scenario's clients, and actions on individual messages are omitted.
+ * A scenario retries a request until it succeeds, so the requests that failed in the playground are omitted too.
  */
 export function asScenario(run: Run): string {
-  const replay = new Run(run.setup, run.actions);
+  const actions = run.pastActions;
+  const failed = failedActions(run);
+  const replay = new Run(run.setup, actions);
   const timeline = new ExportedTimeline(replay.world);
-  while (replay.moment.steps < run.moment.steps) {
+  while (replay.moment.steps <= (actions.at(-1)?.after ?? -1)) {
     const { leader } = replay.world;
     const leadership = leader && { id: leader.id, term: leader.hardState.term };
     const step = replay.step();
     if (step === null) break;
-    if (step.cause.kind === 'action' && step.cause.refused === null)
-      timeline.add(step.cause.action, leadership);
+    if (step.cause.kind !== 'action' || step.cause.refused !== null) continue;
+    if (failed.has(replay.moment.steps - 1))
+      timeline.omitted.add('membership changes and leadership transfers that failed in the playground');
+    else timeline.add(step.cause.action, leadership);
   }
   const { replicas } = run.setup;
   const machines = Math.max(...replay.world.replicas.map(({ id }) => Number(id.slice(1))));
@@ -73,6 +81,13 @@ export function asScenario(run: Run): string {
   ].join('\n');
 }
 
+/** Returns the positions of the steps whose request failed. A pending request gets the time that the scenario would give it. */
+function failedActions({ setup, pastActions, moment }: Run): Set<number> {
+  const future = new Run(setup, pastActions);
+  future.advanceTo(Math.max(moment.atMs, (pastActions.at(-1)?.atMs ?? 0) + TRAILING_MS));
+  return new Set(failedRequests(future.world).map((step) => future.world.steps.indexOf(step)));
+}
+
 interface Leadership {
   readonly id: NodeId;
   readonly term: number;
@@ -88,7 +103,7 @@ class ExportedTimeline {
   readonly #crashes = new Map<NodeId, Step>();
   readonly #members: Set<NodeId>;
   /** How far the scenario's time is ahead of the playground's. */
-  #aheadMs = 0;
+  #aheadMs = LEAD_IN_MS;
   /** The playground's latest leadership that the scenario has been given. */
   #term = 0;
   /** The replica that the user has asked to lead next. The scenario makes that transfer itself. */
@@ -128,7 +143,6 @@ class ExportedTimeline {
         break;
       case 'add':
       case 'remove':
-        // The playground can lose a change with its leader, and the user can then repeat it. A scenario retries by itself.
         if (this.#members.has(action.id) === (action.kind === 'add')) break;
         this.#members[action.kind === 'add' ? 'add' : 'delete'](action.id);
         this.#steps.push({ atMs, yaml: `membership: {${action.kind}: ${action.id}}` });
@@ -149,7 +163,8 @@ class ExportedTimeline {
     const isHandedOver = id === this.#successor && term === this.#term + 1;
     this.#term = term;
     this.#successor = null;
-    if (isHandedOver) return;
+    // A leader that is removing itself is no member any more in the scenario.
+    if (isHandedOver || !this.#members.has(id)) return;
     this.movesLeadership = true;
     this.#steps.push({ atMs: this.#nowMs + ELECTION_MS, yaml: `transfer-leadership: ${id}` });
     this.#aheadMs += ELECTION_MS + TRANSFER_MS;

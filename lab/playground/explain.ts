@@ -15,7 +15,9 @@ export function explain(step: Step): Explanation {
   if (cause.kind === 'action') return explainAction(cause.action, cause.refused);
   const events = effects.flatMap((effect) => (effect.kind === 'event' ? [effect.event] : []));
   const change = replica === null ? null : explainChange(replica, events, step.before?.role === 'leader');
-  if (change !== null) return change;
+  // A replica without a majority starts one pre-vote after another, and only the first is news.
+  const isRetry = step.before?.role === 'pre-candidate' && cause.kind === 'timer';
+  if (change !== null) return isRetry ? { ...change, importance: 'routine' } : change;
   if (cause.kind === 'message') return explainMessage(cause.envelope, step);
   return cause.timers.includes('heartbeat')
     ? routine(

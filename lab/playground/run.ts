@@ -66,6 +66,11 @@ export class Run {
     return this.#actions;
   }
 
+  /** The recorded actions up to the current step. */
+  get pastActions(): readonly RecordedAction[] {
+    return this.#actions.slice(0, this.#appliedActions);
+  }
+
   /** Whether the run was rewound, so that it has steps after the current one. */
   get hasFuture(): boolean {
     return this.#appliedActions < this.#actions.length || this.#world.steps.length < this.#furthest;
@@ -124,7 +129,7 @@ export class Run {
     if (this.isFull) return null;
     const abandoned = this.hasFuture ? this.#actions : null;
     const { steps, atMs } = this.moment;
-    this.#actions = [...this.#actions.slice(0, this.#appliedActions), { after: steps, atMs, action }];
+    this.#actions = [...this.pastActions, { after: steps, atMs, action }];
     this.#furthest = 0;
     this.#next();
     return abandoned;

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../src/raft/identity.ts';
+import { members } from '../../src/raft/membership/configuration.ts';
 import type { Action } from './action.ts';
 import type { Run } from './run.ts';
 
@@ -11,14 +12,18 @@ export interface Suggestion {
 }
 
 /** Returns the next hint of the guided tour: an election, a commit, a crash, a partition, and rewinding. */
-export function suggest({ world, actions }: Run): Suggestion {
+export function suggest({ world, pastActions }: Run): Suggestion {
   const { leader, replicas, network } = world;
-  const done = actions.filter(({ after }) => after < world.steps.length).map(({ action }) => action.kind);
+  const done = pastActions.map(({ action }) => action.kind);
   const did = (kind: Action['kind']): boolean => done.includes(kind);
-  const down = replicas.find(({ core }) => core === null)?.id;
+  // A removed replica would not catch up, so the tour asks for nothing about it.
+  const configuration = leader?.entries.findLast((entry) => entry.kind === 'configuration')?.configuration;
+  const ids = configuration === undefined ? [] : members(configuration).map(({ id }) => id);
+  const current = replicas.filter((one) => one === leader || ids.includes(one.id));
+  const down = current.find(({ core }) => core === null)?.id;
   const isIsolated = (id: NodeId): boolean =>
     replicas.every((one) => one.id === id || network.isCut(one.id, id));
-  const isolated = replicas.find(({ id }) => isIsolated(id))?.id;
+  const isolated = current.find(({ id }) => isIsolated(id))?.id;
 
   if (leader === null) {
     const text =

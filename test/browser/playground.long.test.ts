@@ -5,6 +5,7 @@ import { playgroundCommand } from '../../cli/lab/starting/playground.ts';
 import { parseScenario } from '../../lab/parser/parse.ts';
 import { encodeLink } from '../../lab/playground/permalink.ts';
 import { Run } from '../../lab/playground/run.ts';
+import { suggest } from '../../lab/playground/suggest.ts';
 import { runScenario } from '../../lab/runner/run-scenario.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { itInBrowser } from './browser.ts';
@@ -216,3 +217,65 @@ itInBrowser(
     expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(390);
   },
 );
+
+const followerOf = ({ world }: Run): string => world.replicas.find((one) => one !== world.leader).id;
+
+itInBrowser(
+  'the events stay in the list of a playground that has been idle for two minutes',
+  async (open) => {
+    for (const kind of ['cut-off', 'crash'] as const) {
+      const link = linkAfter((run) => {
+        run.act({ kind, id: run.world.leader.id });
+        // After the crash of two, the third replica finds no majority.
+        if (kind === 'crash') run.act({ kind, id: run.world.replicas.find(({ core }) => core).id });
+        run.advanceTo(120_000);
+      });
+      const events = (await open(link)).getByRole('list', { name: 'What happened' });
+      expect(await events.textContent()).toMatch(/(crashes|is isolated).*becomes the leader of term 2/);
+    }
+  },
+);
+
+itInBrowser("the controls and a step's explanation fit into a laptop's window", async (open) => {
+  const page = await open(
+    linkAfter(() => {}, 7),
+    { viewport: { width: 1366, height: 650 } },
+  );
+  for (const part of ['.picture', '.controls .past', '.now', '.chosen-one']) {
+    const { y, height } = await page.locator(part).boundingBox();
+    expect(y + height, part).toBeLessThanOrEqual(650);
+  }
+});
+
+itInBrowser('Tab reaches each replica, and Enter selects it', async (open) => {
+  const page = await open(linkAfter(() => {}));
+  await page.getByRole('button', { name: 'Propose a value', exact: true }).focus();
+  for (const id of ['n1', 'n2', 'n3']) {
+    await page.keyboard.press('Tab');
+    await page.keyboard.press('Enter');
+    await page.getByRole('heading', { name: `${id}: ` }).waitFor({ timeout: 5000 });
+  }
+});
+
+itInBrowser('an open export follows the actions, also when they are rewound', async (open) => {
+  const page = await open(linkAfter(() => {}));
+  await click(page, 'Open as scenario');
+  const text = () => page.getByRole('textbox').inputValue();
+  for (const key of ['2', 'c']) await page.keyboard.press(key);
+  await expect.poll(text).toContain('crash: n2');
+  await page.keyboard.press('ArrowLeft');
+  await expect.poll(text).not.toContain('crash: n2');
+});
+
+it.each(['crash', 'cut-off'] as const)('the tour does not ask to repair a removed replica (%s)', (kind) => {
+  const run = new Run({ replicas: 5, seed: 1 });
+  run.advanceTo(2000);
+  const id = followerOf(run);
+  run.act({ kind: 'propose', to: run.world.leader.id });
+  run.act({ kind: 'crash', id });
+  if (kind === 'cut-off') for (const next of ['restart', kind] as const) run.act({ kind: next, id });
+  expect(suggest(run).button.action).toMatchObject({ id });
+  run.act({ kind: 'remove', id });
+  run.advanceTo(3000);
+  expect(suggest(run).text).not.toContain(id);
+});

@@ -75,7 +75,8 @@ function Server({ replica, position: { x, y }, now, isSelected, select }: Server
     <g
       class={`server ${status}`}
       role="button"
-      tabIndex={0}
+      // The attributes of SVG are case-sensitive, so `tabIndex` would have no effect.
+      tabindex={0}
       aria-pressed={isSelected}
       aria-label={`${replica.id} ${statusLabels[status]}, term ${term}`}
       transform={`translate(${x.toFixed(1)} ${y.toFixed(1)})`}

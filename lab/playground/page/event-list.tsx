@@ -2,11 +2,10 @@ import { explain, traceOf } from '../explain.ts';
 import type { Explanation } from '../explanation.ts';
 import type { Step } from '../step.ts';
 
-const ITEMS = 40;
-/**
- * The number of recent simulation steps that the playground searches to fill its list of events. It is large
- * because in an idle cluster most steps are heartbeats, which are not listed individually.
- */
+const ITEMS_MAX = 100;
+/** Beyond this many items, the list of events shows only the news, so that minor steps cannot push them out. */
+const DETAILED_ITEMS = 30;
+/** The latest news explains the playback for this many steps. */
 const SCANNED_STEPS_MAX = 2_000;
 
 interface Item {
@@ -17,7 +16,9 @@ interface Item {
   readonly number: number;
   readonly step: Step;
   readonly explanation: Explanation;
-  readonly count: number;
+  /** Whether the item combines the minor steps that follow each other. */
+  readonly isFolded: boolean;
+  count: number;
 }
 
 const explanations = new WeakMap<Step, Explanation>();
@@ -34,15 +35,14 @@ function explanationOf(step: Step): Explanation {
  */
 function itemsOf(steps: readonly Step[]): Item[] {
   const items: Item[] = [];
-  const end = Math.max(0, steps.length - SCANNED_STEPS_MAX);
-  for (let number = steps.length; number > end && items.length < ITEMS; number -= 1) {
-    const step = steps[number - 1];
-    if (step === undefined) break;
+  for (let number = steps.length; number > 0 && items.length < ITEMS_MAX; number -= 1) {
+    const step = steps[number - 1] as Step;
     const explanation = explanationOf(step);
+    const { importance } = explanation;
+    const isFolded = items.length < DETAILED_ITEMS ? importance === 'routine' : importance !== 'news';
     const last = items.at(-1);
-    if (explanation.importance === 'routine' && last?.explanation.importance === 'routine') {
-      items[items.length - 1] = { ...last, count: last.count + 1 };
-    } else items.push({ number, step, explanation, count: 1 });
+    if (isFolded && last?.isFolded) last.count += 1;
+    else items.push({ number, step, explanation, isFolded, count: 1 });
   }
   return items;
 }
@@ -73,8 +73,8 @@ export function EventList({
     <section class="story">
       <h2 id="story">What happened</h2>
       <ol aria-labelledby="story">
-        {itemsOf(steps).map(({ number, step, explanation, count }) => (
-          <li key={number} class={explanation.importance}>
+        {itemsOf(steps).map(({ number, step, explanation, isFolded, count }) => (
+          <li key={number} class={isFolded ? 'routine' : explanation.importance}>
             <button type="button" onClick={() => goTo(number)} title="Go back to this moment">
               <span class="at">{step.atMs} ms</span>
               {count > 1 ? `Heartbeats and other routine steps (${count})` : explanation.summary}

@@ -112,12 +112,12 @@ class Playground extends Component {
             />
             <Legend />
             <Controls player={player} change={this.#change} />
+          </div>
+          <div class="told">
             <Memo
               cacheKey={moment}
               content={() => <CurrentStep step={(isPlaying ? latestEvent : null) ?? steps.at(-1) ?? null} />}
             />
-          </div>
-          <div class="told">
             <Memo
               cacheKey={moment}
               content={() => <SelectionPanel world={world} selected={selected} act={this.#act} />}

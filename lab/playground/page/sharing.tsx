@@ -1,5 +1,6 @@
-import { useState } from 'preact/hooks';
+import { useMemo, useState } from 'preact/hooks';
 import { asScenario } from '../as-scenario.ts';
+import type { Run } from '../run.ts';
 import type { Player } from './player.ts';
 
 interface Export {
@@ -9,12 +10,25 @@ interface Export {
   readonly file?: string;
 }
 
+const scenarioOf = (run: Run): Export => ({
+  title: '`npx kontiki run playground.yaml` runs this scenario and checks every step.',
+  text: asScenario(run),
+  file: 'playground.yaml',
+});
+
 /**
  * Buttons that share the current point in the run as a URL, or export the user's actions as a scenario for
  * `kontiki run`.
  */
 export function Sharing({ player }: { readonly player: Player }) {
-  const [shown, show] = useState<Export | null>(null);
+  const [opened, show] = useState<Export | 'scenario' | null>(null);
+  const { run } = player;
+  // An export replays the run, so it is renewed only after an action, or when a request may have failed and changed a log.
+  const logs = run.world.replicas.map(({ entries }) => `${entries.length}.${entries.at(-1)?.term}`).join();
+  const shown = useMemo(
+    () => (opened === 'scenario' ? scenarioOf(run) : opened),
+    [opened, run.pastActions.at(-1), logs],
+  );
   return (
     <section class="sharing" aria-label="Share">
       <div class="row">
@@ -28,16 +42,7 @@ export function Sharing({ player }: { readonly player: Player }) {
         >
           Link to this moment
         </button>
-        <button
-          type="button"
-          onClick={() =>
-            show({
-              title: '`npx kontiki run playground.yaml` runs this scenario and checks every step.',
-              text: asScenario(player.run),
-              file: 'playground.yaml',
-            })
-          }
-        >
+        <button type="button" onClick={() => show('scenario')}>
           Open as scenario
         </button>
       </div>

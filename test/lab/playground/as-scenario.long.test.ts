@@ -2,6 +2,7 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { parseScenario } from '../../../lab/parser/parse.ts';
 import { asScenario } from '../../../lab/playground/as-scenario.ts';
+import { decodeLink } from '../../../lab/playground/permalink.ts';
 import { Run } from '../../../lab/playground/run.ts';
 import { runScenario } from '../../../lab/runner/run-scenario.ts';
 import { runs } from '../../runs.ts';
@@ -88,13 +89,61 @@ it('the export of a membership change that a fault holds up passes', async () =>
   const [one, other] = run.world.replicas.filter((replica) => replica !== run.world.leader);
   run.act({ kind: 'crash', id: one.id });
   run.act({ kind: 'remove', id: other.id });
-  run.advanceTo(20_000);
+  run.advanceTo(2200);
+  run.act({ kind: 'restart', id: one.id });
+  run.advanceTo(4000);
   run.act({ kind: 'crash', id: other.id });
   run.act({ kind: 'cut-off', id: one.id });
   const { verdict, text } = await exported(run);
   expect(text).toContain('# Left out: crashes of removed replicas');
   expect(verdict).toBe('passed');
 });
+
+it('the export leaves out a removal that the leader gave up', () => {
+  const run = started(3);
+  const [one, other] = run.world.replicas.filter((replica) => replica !== run.world.leader);
+  run.act({ kind: 'crash', id: one.id });
+  run.act({ kind: 'remove', id: other.id });
+  run.advanceTo(20_000);
+  expect(
+    run.world.leader.entries.findLast(({ kind }) => kind === 'configuration').configuration.voters,
+  ).toHaveLength(3);
+  expect(asScenario(run)).not.toContain('remove');
+});
+
+it('the export of faults before the first election passes', async () => {
+  const run = new Run({ seed: 0, replicas: 3 });
+  for (const id of ['n1', 'n2']) run.act({ kind: 'crash', id });
+  expect((await exported(run)).verdict).toBe('passed');
+});
+
+it('the export leaves out a removal that was lost with an isolated leader', async () => {
+  const run = decodeLink(
+    '3.49_cut-off-n1.79.2083_remove-n2.80.2083_reconnect-n1.151.4683_crash-n2.237.6299_at.302.8466',
+  );
+  const { text, injections } = await exported(run);
+  expect(text).toContain('# Left out: membership changes');
+  expect(injections.map(({ what }) => what).filter((what) => !what.startsWith('hand-over'))).toEqual([
+    'partition: n1 cut off from n2, n3',
+    'crash: n2',
+  ]);
+});
+
+it.each([1, 2, 3, 4, 5, 6])(
+  'the export has no step without effect, whichever replica its run elects (seed %i)',
+  async (seed) => {
+    const run = started(3, seed);
+    run.act({ kind: 'crash', id: run.world.leader.id });
+    expect((await exported(run)).withoutEffect ?? []).toEqual([]);
+  },
+);
+
+function votersAfter(injections, replicas: number): Set<string> {
+  const voters = new Set(Array.from({ length: replicas }, (_, at) => `n${at + 1}`));
+  for (const { what, on } of injections)
+    if (what.startsWith('membership')) voters[what.includes('add') ? 'add' : 'delete'](on[0]);
+  return voters;
+}
 
 const timed = (actions) =>
   fc.array(fc.tuple(actions, fc.constantFrom(0, 100, 1500)), { minLength: 4, maxLength: 14 });
@@ -114,14 +163,14 @@ it('in the export of drawn actions, the same replicas go down and the same links
       }
       const { text, faults, violation } = await exported(run);
       expect(violation, text).toBeNull();
-      fc.pre(!text.includes('# Left out'));
+      fc.pre(!text.includes('# Left out: cuts'));
       expect(statesOfScenario(faults), text).toEqual(withoutRepeats([...states, '']));
     }),
     { numRuns: runs(15) },
   );
 });
 
-it('the export of drawn actions with membership changes violates nothing', async () => {
+it('the export of drawn actions ends with the voters of the playground, and each of its transfers takes effect', async () => {
   await fc.assert(
     fc.property(fc.nat(1000), fc.constantFrom(3, 5), timed(action), async (seed, replicas, actions) => {
       const run = started(replicas, seed);
@@ -129,8 +178,20 @@ it('the export of drawn actions with membership changes violates nothing', async
         run.advanceTo(run.moment.atMs + waitMs);
         run.act(what);
       }
-      const { text, verdict } = await exported(run);
+      // Repair everything, so that each pending change ends.
+      for (const { id } of run.world.replicas)
+        for (const kind of ['restart', 'reconnect'] as const) run.act({ kind, id });
+      run.advanceTo(run.moment.atMs + 6000);
+      const { text, verdict, injections, withoutEffect = [] } = await exported(run);
       expect(verdict, text).not.toBe('violated');
+      expect(
+        withoutEffect.filter(({ what }) => /^(hand-over|membership)/.test(what)),
+        text,
+      ).toEqual([]);
+      const { configuration } = run.world.leader.entries.findLast(({ kind }) => kind === 'configuration');
+      expect(votersAfter(injections, replicas), text).toEqual(
+        new Set(configuration.voters.map(({ id }) => id)),
+      );
     }),
     { numRuns: runs(15) },
   );
