@@ -229,7 +229,7 @@ itInBrowser('a zoomed report names the message at the pointer, and no label cove
     await page.mouse.move(box.x + x, box.y + y);
     await page
       .getByRole('tooltip')
-      .filter({ hasText: /^n\d -> n\d .* s, (took|lost)/ })
+      .filter({ hasText: /^n\d -> n\d .* s, (took|lost)/s })
       .waitFor({ timeout: 5000 });
   }
 });
