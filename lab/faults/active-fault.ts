@@ -11,6 +11,8 @@ export interface ActiveFault {
   readonly links?: BegunStep['links'];
   /** Ends the fault, or cancels the failures that it has yet to cause. Does nothing for an instantaneous fault. */
   heal(): void;
+  /** Resolves when a fault that takes its own time has ended, as a rolling restart does. */
+  readonly ends?: Promise<void>;
   /** Returns why the fault has changed nothing so far, or null if it has taken effect. */
   whyNoEffect(): string | null;
   /** The settings of the fault that can have no effect, although its others can. `what` omits them. */

@@ -48,7 +48,8 @@ export type FeatureFault = Extract<
       | 'surge'
       | 'restore'
       | 'delete-directory'
-      | 'old-volume';
+      | 'old-volume'
+      | 'program';
   }
 >;
 
@@ -63,6 +64,7 @@ export function describeFeatureFault(fault: FeatureFault): string {
   if (fault.kind === 'restore') return `restore: ${fault.source} on`;
   if (fault.kind === 'delete-directory') return 'deleted directory:';
   if (fault.kind === 'old-volume') return 'old volume:';
+  if (fault.kind === 'program') return `program ${fault.how.replace('-', ' ')}:`;
   if (fault.kind === 'deploy') return `deploy: migrations [${fault.migrations.join(', ')}] on`;
   return `${fault.action}:${fault.kind === 'upgrade' ? ` version ${fault.version}` : ''} on`;
 }

@@ -215,3 +215,22 @@ export interface ServiceLoad {
   readonly costMs: number;
   readonly timeoutMs: number;
 }
+
+/** A fault of a user's program. The testing functions draw it, and a scenario file has no words for it. */
+export interface ProgramFaultSpec {
+  readonly how: 'blocks' | 'holds-answers' | 'restarts' | 'deploys' | 'is-refused' | 'is-disturbed';
+  /** The position among the calls of the run of the call that the fault hits. */
+  readonly call?: number | undefined;
+  readonly course?: RequestCourse;
+}
+
+/** The course of a request that a fault has disturbed. */
+export interface RequestCourse {
+  /** The extra time until the request takes effect, or null if it never does. */
+  readonly arrivesAfterMs: number | null;
+  /** The code of an error or the HTTP status that the caller gets in place of the answer. */
+  readonly answer?: string | number;
+  /** Whether the status and the headers arrive, and only the reading of the body fails. */
+  readonly isInBody?: boolean;
+  readonly answerAfterMs?: number;
+}

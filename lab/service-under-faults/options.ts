@@ -12,7 +12,7 @@ import {
 import { isUrl, type ServiceOptions, serviceOptions } from '../../src/service/options.ts';
 import type { Service } from '../../src/service/service.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { parseReplay } from './replay-string.ts';
+import { parseReplay } from '../search/replay-string.ts';
 
 /** The second argument of an application under `serviceUnderFaults`. */
 export interface ApplicationContext<World> {

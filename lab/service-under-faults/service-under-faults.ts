@@ -5,9 +5,12 @@ import { NotSimulated } from '../sandbox/application/refusal.ts';
 import { withApplicationSandbox } from '../sandbox/application/thread-environment.ts';
 import { realNow } from '../sandbox/real-clock.ts';
 import type { Scenario } from '../scenario/scenario.ts';
+import { warnOfOtherRelease } from '../search/replay-release.ts';
+import { formatReplay, parseReplay, type Replay } from '../search/replay-string.ts';
 import { defaultSeed } from '../support/default-seed.ts';
-import { warnOfOtherRelease } from '../support/replay-release.ts';
+
 import { outOfTime, TestUndecided } from '../support/undecided.ts';
+
 import { ApplicationAtFault } from './errors.ts';
 import { describeFailure } from './explanation/describe-failure.ts';
 import { FailurePage } from './explanation/failure-page.ts';
@@ -18,7 +21,6 @@ import {
   validate,
 } from './options.ts';
 import type { RunPlan } from './plan.ts';
-import { formatReplay, parseReplay, type Replay } from './replay-string.ts';
 import type { RunContext } from './run-context.ts';
 import { timelinePlans, withScenario } from './scenario/scenario-options.ts';
 import { differenceBetween, Search, signatureOf } from './search.ts';

@@ -1,6 +1,6 @@
 import { captureStack } from '../sandbox/call-site.ts';
+import { printBriefly } from '../search/print.ts';
 import type { WitnessedCluster } from '../under-faults/cluster/witnessed-cluster.ts';
-import { printBriefly } from '../under-faults/instance/print.ts';
 import type { Deadlines } from './deadlines.ts';
 import type { ScriptFaults } from './faults/script-faults.ts';
 import type { ScriptCheckers } from './script-checkers.ts';

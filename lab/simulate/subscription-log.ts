@@ -4,8 +4,8 @@ import type { Delivery, SubscribeOptions } from '../../src/common/subscriptions/
 import { isWatching } from '../../src/common/watches/feeds.ts';
 import { type WatchedResult, watchedCall } from '../../src/common/watches/protocol.ts';
 import type { Outcome } from '../../src/definition/envelope.ts';
+import { printBriefly, printedAsCall } from '../search/print.ts';
 import { textOf } from '../under-faults/cluster/calls.ts';
-import { printBriefly, printedAsCall } from '../under-faults/instance/print.ts';
 import type { ShownCall } from '../world/results/shown-call.ts';
 import { describeThrown } from './failure.ts';
 
@@ -74,6 +74,7 @@ export class SubscriptionLog {
     const entry: Entry = { caller, text, atMs: this.#clock.nowMs, outcome: null };
     const end = (kind: 'ok' | 'failed', text: string): void => {
       entry.atMs = this.#clock.nowMs;
+      entry.hadFault = kind === 'ok' && lateMs() > 0;
       entry.outcome = { kind, atMs: entry.atMs, text };
     };
     const delay = (): string => (lateMs() === 0 ? '' : `, which reached the script ${lateMs()} ms late`);

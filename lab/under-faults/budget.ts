@@ -1,5 +1,5 @@
-// A test counts its work, so that a seed gives one verdict on every machine. Real time matters only if the user sets `timeMs`.
-import { realNow } from '../sandbox/real-clock.ts';
+// The amounts of work of `underFaults`.
+import { type BudgetOptions, Budget as CommonBudget } from '../search/budget.ts';
 
 /** The work of a default search. The README's program needs about three seconds of its main thread for it. */
 const SEQUENCES = 200;
@@ -33,14 +33,8 @@ export interface Limits {
   readonly fillsTime?: boolean;
 }
 
-interface BudgetOptions {
-  readonly runs?: number | undefined;
-  readonly timeMs?: number | undefined;
-  readonly replay?: string | undefined;
-}
-
 /** Decides how much one test searches and shrinks. */
-export class Budget {
+export class Budget extends CommonBudget {
   /** The number of clusters. It is infinite if only the time ends the search. */
   readonly clusters: number;
   /** Whether only the random sequences run without a cluster. */
@@ -48,22 +42,13 @@ export class Budget {
   /** Whether sequences use the time that the clusters have left. */
   readonly fillsTime: boolean;
   readonly #sequences: number | undefined;
-  readonly #beganAt = realNow();
-  readonly #timeMs: number | undefined;
-  readonly #isTimed: boolean;
-  #shrinkCommands: number;
 
-  constructor(
-    { runs, timeMs, replay }: BudgetOptions,
-    { sequences, clustersMax = Infinity, fillsTime = false }: Limits,
-  ) {
-    this.#timeMs = timeMs;
-    this.#isTimed = timeMs !== undefined && runs === undefined && replay === undefined;
-    this.clusters = runs ?? (this.#isTimed ? clustersMax : CLUSTERS);
-    this.fillsTime = fillsTime && this.#isTimed;
+  constructor(options: BudgetOptions, { sequences, clustersMax = Infinity, fillsTime = false }: Limits) {
+    super(options, SHRINK_COMMANDS);
+    this.clusters = options.runs ?? (this.isTimed ? clustersMax : CLUSTERS);
+    this.fillsTime = fillsTime && this.isTimed;
     this.isBrief = sequences !== undefined;
     this.#sequences = sequences;
-    this.#shrinkCommands = replay === undefined ? SHRINK_COMMANDS : 0;
   }
 
   /** Returns the number of random sequences that come before the first cluster. */
@@ -82,20 +67,12 @@ export class Budget {
     return this.sequences(hasFiles) + Math.max(0, clusters - CLUSTERS) * this.sequencesMin(hasFiles);
   }
 
-  /** Returns a function that reports whether the search may continue, until this fraction of `timeMs` has passed. */
-  until(share: number): () => boolean {
-    return () => !this.#isTimed || this.#hasTime(share);
+  /** A timed search has kept a share of its time for shrinking, and ends on time. */
+  override mayShrink(): boolean {
+    return this.isTimed ? this.leftMs > 0 : super.mayShrink();
   }
 
-  /** Whether shrinking may try another case. It has its own work, and the rest of `timeMs`. Only a timed search must end on time. */
-  readonly mayShrink = (): boolean => this.#hasTime(1) || (!this.#isTimed && this.#shrinkCommands > 0);
-
-  /** Counts a case that shrinking has run. */
-  spend(commands: number, bytes = 0): void {
-    this.#shrinkCommands -= commands + CASE_COST + Math.floor(bytes / COMMAND_BYTES);
-  }
-
-  #hasTime(share: number): boolean {
-    return realNow() < this.#beganAt + (this.#timeMs ?? 0) * share;
+  override spend(commands: number, bytes = 0): void {
+    super.spend(commands + CASE_COST + Math.floor(bytes / COMMAND_BYTES));
   }
 }

@@ -1,7 +1,7 @@
+import { printBriefly } from '../search/print.ts';
 import type { ClusterOutcome } from './cluster/cluster-trial.ts';
 import { describeStep } from './cluster/rollout.ts';
 import { type Fault, RULE_HEADING, ruleOf } from './fault.ts';
-import { printBriefly } from './instance/print.ts';
 import type { StandaloneFailure } from './standalone/shrink.ts';
 import { describeWritten } from './written-rows.ts';
 

@@ -1,9 +1,9 @@
 // A replay string holds seeds and paths, and no values. After a change to an arbitrary, it names another case, which can pass
 // although the bug remains. Its fingerprint reveals that.
 import { createHash } from 'node:crypto';
+import { print } from '../search/print.ts';
 import { drawnValuesOf } from './calls/drawn-inputs.ts';
 import { type ClusterSearch, generateTrial } from './cluster/search-clusters.ts';
-import { print } from './instance/print.ts';
 import { FINGERPRINT_LENGTH, type Replay, type StandaloneReplay } from './replay.ts';
 import { longTrial, sequenceTrial } from './standalone/draw-trials.ts';
 import { largeTrial } from './standalone/large-state.ts';

@@ -2,6 +2,7 @@ import type { CommandCodec } from '../../src/common/codec/command-codec.ts';
 import type { Definition } from '../../src/definition/define.ts';
 import type { StateMachine } from '../../src/node/base/state-machine.ts';
 import type { Scenario } from '../scenario/scenario.ts';
+import type { FaultName } from '../search/vocabulary.ts';
 
 /** A state machine with any command, query and result types. */
 export type AnyStateMachine = StateMachine<never, unknown, never, unknown>;
@@ -77,7 +78,7 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
   readonly seed?: number;
   /** The number of replicas in each cluster. Default: 3. */
   readonly replicas?: number;
-  /** The kinds of fault to inject. Default: all kinds. Pass `[]` for none. */
+  /** The kinds of fault to inject. Default: all but `disk` and `close`. Pass `[]` for none. */
   readonly faults?: readonly FaultFamily[];
   /**
    * A scenario from `parseScenario` that defines the cluster and its faults, to use instead of random ones.
@@ -132,9 +133,9 @@ export interface DefinitionUnderFaultsOptions<Of extends Definition>
 }
 
 /** A kind of fault that can be injected into randomly generated clusters. */
-export type FaultFamily = (typeof faultFamilies)[number];
+export type FaultFamily = FaultName<'node'>;
 
-export const faultFamilies = [
+export const DEFAULT_FAMILIES: readonly FaultFamily[] = [
   'crash',
   'power-cut',
   'partition',
@@ -142,7 +143,7 @@ export const faultFamilies = [
   'slow-disk',
   'clock',
   'wipe',
-] as const;
+];
 
 /** Statistics of an `underFaults` test that passed. */
 export interface UnderFaultsReport {

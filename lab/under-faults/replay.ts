@@ -6,7 +6,7 @@
 // - `/c0:2.t1f`: the commands that this cluster has committed then failed without it, and were shrunk.
 //
 // After that come `#` and the fingerprint of the drawn case (fingerprint.ts), and the release (replay-release.ts).
-import { splitRelease, withRelease } from '../support/replay-release.ts';
+import { splitRelease, withRelease } from '../search/replay-release.ts';
 
 /** The parsed form of a replay string, which identifies a failure so that it can be reproduced. */
 export type Replay = StandaloneReplay | ClusterReplay;

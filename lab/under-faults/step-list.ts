@@ -1,7 +1,7 @@
 import { formatCounted } from '../../src/tooling/quantities.ts';
+import { printBriefly } from '../search/print.ts';
 import { FaultFound } from './fault.ts';
 import { describeDate } from './instance/handler-date.ts';
-import { printBriefly } from './instance/print.ts';
 import type { Subject } from './instance/subject.ts';
 import type { UntypedStateMachine } from './instance/untyped-machine.ts';
 import { describeTimer } from './timers/late-timer.ts';

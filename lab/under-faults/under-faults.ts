@@ -3,8 +3,10 @@ import * as fc from 'fast-check';
 import type { Definition } from '../../src/definition/define.ts';
 import { withSandbox } from '../sandbox/sandbox.ts';
 import { observeSources } from '../sandbox/state-machine/observe-sources.ts';
+import { withProgress } from '../search/progress.ts';
+import { warnOfOtherRelease } from '../search/replay-release.ts';
+import { findFailure } from '../search/search.ts';
 import { defaultSeed, SEEDS } from '../support/default-seed.ts';
-import { warnOfOtherRelease } from '../support/replay-release.ts';
 import { outOfTime } from '../support/undecided.ts';
 import type { RunResult } from '../world/results/run-result.ts';
 import { Budget, GAP_SEARCH_FACTOR, type Limits, SEARCH_UNTIL } from './budget.ts';
@@ -28,8 +30,8 @@ import { QueryWaits, Subject, type Traits } from './instance/subject.ts';
 import { doQueriesWaitForCommands } from './instance/waiting-queries.ts';
 import {
   type AnyStateMachine,
+  DEFAULT_FAMILIES,
   type DefinitionUnderFaultsOptions,
-  faultFamilies,
   type UnderFaultsOptions,
   type UnderFaultsReport,
 } from './options.ts';
@@ -69,7 +71,7 @@ export function underFaults<Machine extends AnyStateMachine>(
   options: UnderFaultsOptions<Machine>,
 ): Promise<UnderFaultsReport>;
 export async function underFaults(options: object): Promise<UnderFaultsReport> {
-  return underFaultsWithin(options, {});
+  return withProgress('underFaults', () => underFaultsWithin(options, {}));
 }
 
 /** Like `underFaults`, for `kontiki fuzz --machine` and for Kontiki's own tests. */
@@ -146,7 +148,7 @@ class Trials {
     this.#replay = options.replay === undefined ? null : parseReplay(options.replay);
     const machine = examineNewInstances(subject);
     subject.queryErrors = new QueryErrors(subject);
-    const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
+    const { commands, queries, replicas = 3, faults = DEFAULT_FAMILIES, scenario = null } = options;
     const noArguments = machine.query.length === 0 ? fc.constant(undefined) : null;
     this.#search = {
       subject: this.#subject,
@@ -246,11 +248,20 @@ class Trials {
   async #searchClusters(): Promise<void> {
     const [budget, tried] = [this.#budget, this.#inClusters];
     const hasTime = budget.until(SEARCH_UNTIL);
-    while (tried.clusters < budget.clusters && hasTime()) {
-      await this.#runCluster((this.#seed + tried.clusters) % SEEDS);
-      const sequences = budget.sequencesAfter(tried.clusters, this.#subject.hasFiles);
-      await this.#standalone.runSequences(this.#seed, sequences, hasTime);
-    }
+    const first = this.#seed;
+    const failed = await findFailure({
+      *draw() {
+        while (tried.clusters < budget.clusters && hasTime()) yield (first + tried.clusters) % SEEDS;
+      },
+      run: async (seed) => {
+        const outcome = await this.#runCluster(seed);
+        const sequences = budget.sequencesAfter(tried.clusters, this.#subject.hasFiles);
+        if (outcome.fault === null) await this.#standalone.runSequences(first, sequences, hasTime);
+        return outcome;
+      },
+      signatureOf: ({ fault }) => fault?.kind ?? null,
+    });
+    if (failed !== null) await this.#shrinkAndThrow(failed, null);
     if (budget.fillsTime) await this.#standalone.runSequences(this.#seed, Infinity, hasTime);
   }
 
@@ -286,16 +297,17 @@ class Trials {
         this.#inClusters.clusters -= 1;
       }
     }
-    await this.#runCluster(seed, choices === null ? shrunk : null);
+    const whole = await this.#runCluster(seed);
+    if (whole.fault !== null) await this.#shrinkAndThrow(whole, choices === null ? shrunk : null);
   }
 
-  async #runCluster(seed: number, shrunk: bigint | null = null): Promise<void> {
+  async #runCluster(seed: number): Promise<ClusterOutcome> {
     const outcome = await this.#outcomeOf(generateTrial(this.#search, seed));
-    if (outcome.isAborted) return;
+    if (outcome.isAborted) return outcome;
     this.#inClusters.clusters += 1;
     this.#inClusters.commands += outcome.commands.length;
     this.#inClusters.faults += outcome.injections.length;
-    if (outcome.fault !== null) await this.#shrinkAndThrow(outcome, shrunk);
+    return outcome;
   }
 
   /**

@@ -1,6 +1,7 @@
 import { didYouMean } from '../../src/common/did-you-mean.ts';
 import { InvalidOptions } from '../../src/common/errors.ts';
-import { type AnyStateMachine, faultFamilies, type UnderFaultsOptions } from './options.ts';
+import { faultsOf } from '../search/vocabulary.ts';
+import type { AnyStateMachine, UnderFaultsOptions } from './options.ts';
 
 interface Expected {
   readonly what: string;
@@ -22,6 +23,11 @@ export const integer = (min: number, max = Number.MAX_SAFE_INTEGER): Expected =>
   isValid: (value) => Number.isSafeInteger(value) && Number(value) >= min && Number(value) <= max,
 });
 
+export const someOf = (names: readonly string[]): Expected => ({
+  what: `a list of ${names.join(', ')}`,
+  isValid: (value) => Array.isArray(value) && value.every((name) => names.includes(name)),
+});
+
 const usual: Readonly<Record<keyof UnderFaultsOptions<AnyStateMachine>, Expected>> = {
   stateMachine: { ...aFunction, isRequired: true },
   commands: { ...anArbitrary, isRequired: true },
@@ -39,11 +45,7 @@ const usual: Readonly<Record<keyof UnderFaultsOptions<AnyStateMachine>, Expected
   runs: integer(0),
   seed: integer(0),
   replicas: integer(1, 9),
-  faults: {
-    what: `a list of ${faultFamilies.join(', ')}`,
-    isValid: (value) =>
-      Array.isArray(value) && value.every((one) => faultFamilies.some((family) => family === one)),
-  },
+  faults: someOf(faultsOf('node')),
   scenario: { ...anObject, what: 'a scenario returned by parseScenario' },
   replay: { what: 'a string', isValid: (value) => typeof value === 'string' },
 };

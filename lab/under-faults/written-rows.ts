@@ -5,8 +5,8 @@ import { decodeRow } from '../../src/definition/tables/row-reader.ts';
 import { PREFIX_END } from '../../src/definition/tables/sort-key.ts';
 import { Tree } from '../../src/definition/tables/tree.ts';
 import { formatCount } from '../../src/tooling/quantities.ts';
+import { printBriefly } from '../search/print.ts';
 import { type Fault, FaultFound } from './fault.ts';
-import { printBriefly } from './instance/print.ts';
 import { internalsOf, type UntypedStateMachine } from './instance/untyped-machine.ts';
 
 const ROWS_SHOWN = 10;

@@ -72,6 +72,7 @@ export class Timeline {
   readonly #options: TimelineOptions;
   readonly #injections: InjectedFault[] = [];
   readonly #withdrawn = new Set<TimelineStep>();
+  readonly #onEnded = new Map<TimelineStep, () => void>();
   #waiting = 0;
   #isOver = false;
   /**
@@ -162,9 +163,11 @@ export class Timeline {
    * Adds a step whose time counts from now. If it is due and has its targets, it is injected before this
    * method returns.
    *
+   * @param onEnded - Called when the fault has been healed.
    * @returns A function that heals the fault, or withdraws the step if it has not begun.
    */
-  add(step: TimelineStep): () => void {
+  add(step: TimelineStep, onEnded?: () => void): () => void {
+    if (onEnded !== undefined) this.#onEnded.set(step, onEnded);
     this.#count(step);
     if (step.atMs === 0) this.#onDue(step);
     else this.#options.schedule(step.atMs, 'an added fault', () => this.#onDue(step));
@@ -270,10 +273,12 @@ export class Timeline {
           what,
           links = [],
           heal,
+          ends,
           whyNoEffect,
           ineffectivePart,
         } = injectFault(fault, targets, world, random);
-        const momentary = whyEndsByItself(fault) !== null;
+        // Only a drawn step gives a length to a fault that otherwise ends by itself.
+        const momentary = step.forMs === null && whyEndsByItself(fault) !== null;
         const injected: InjectedFault = {
           step,
           links,
@@ -289,6 +294,7 @@ export class Timeline {
           },
         };
         this.#record(injected);
+        void ends?.then(() => this.#heal(injected));
         if (momentary) this.#lastHealedAtMs = atMs;
         if (failuresOf(fault) > 0) this.#watchFailures(on);
         if (step.forMs === null) this.#waiting -= 1;
@@ -437,6 +443,7 @@ export class Timeline {
     const healedAtMs = this.#options.nowMs();
     injected.injection = { ...injected.injection, healedAtMs };
     this.#lastHealedAtMs = healedAtMs;
+    this.#onEnded.get(injected.step)?.();
     this.#options.onInjection?.(injected.injection);
   }
 }

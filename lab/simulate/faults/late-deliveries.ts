@@ -1,6 +1,7 @@
 import { randomFraction } from '../../sandbox/randomness.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Simulation } from '../../world/simulated/engine/simulation.ts';
+import type { DrawnFaults } from './drawn-faults.ts';
 
 const LATE_PER_MILLE = 200;
 const [DELAY_MIN_MS, DELAY_MAX_MS] = [20, 5_000];
@@ -13,10 +14,20 @@ export class LateDeliveries {
   count = 0;
   /** Null unless the options ask for this fault. */
   readonly #random: SimulatedRandom | null;
+  readonly #name: 'late-answer' | 'late-value';
+  readonly #drawn: DrawnFaults;
+  #draws = 0;
 
-  /** @param stream - Each fault has its own random stream, so that the other does not change its delays. */
-  constructor(simulation: Simulation, stream: 'late answers' | 'late values', isWanted: boolean) {
-    this.#random = isWanted ? simulation.random.stream(stream) : null;
+  /** Each fault has its own random stream, so that the other does not change its delays. */
+  constructor(
+    simulation: Simulation,
+    drawn: DrawnFaults,
+    name: 'late-answer' | 'late-value',
+    isWanted: boolean,
+  ) {
+    this.#name = name;
+    this.#drawn = drawn;
+    this.#random = isWanted ? simulation.random.stream(`${name.replace('-', ' ')}s`) : null;
   }
 
   get isWanted(): boolean {
@@ -26,8 +37,10 @@ export class LateDeliveries {
   /** Returns the next delay in milliseconds, which is usually 0. */
   draw(): number {
     if (!this.#random?.chance(LATE_PER_MILLE)) return 0;
-    this.count += 1;
     // Each order of magnitude is equally likely, because the script's own timeouts can be short or long.
-    return Math.round(DELAY_MIN_MS * (DELAY_MAX_MS / DELAY_MIN_MS) ** randomFraction(this.#random));
+    const delayMs = Math.round(DELAY_MIN_MS * (DELAY_MAX_MS / DELAY_MIN_MS) ** randomFraction(this.#random));
+    if (!this.#drawn.begin(this.#name, this.#draws++)) return 0;
+    this.count += 1;
+    return delayMs;
   }
 }

@@ -1,11 +1,12 @@
 import { CommandRefused, OutcomeUnknown } from '../../../src/common/errors.ts';
 import { captureStack } from '../../sandbox/call-site.ts';
+import { print } from '../../search/print.ts';
 import type { Call } from '../../under-faults/cluster/calls.ts';
 import type { WitnessedCluster } from '../../under-faults/cluster/witnessed-cluster.ts';
-import { print } from '../../under-faults/instance/print.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Failure } from '../failure.ts';
 import type { ScriptThread } from '../script-thread.ts';
+import type { DrawnFaults } from './drawn-faults.ts';
 
 const LOST_PER_MILLE = 250;
 /** Without this limit, a correct caller with a bounded number of attempts would sooner or later fail its test. */
@@ -39,8 +40,11 @@ export class LostAnswers {
   readonly #orders = new Set<Order>();
   /** The key is the text of the command. */
   readonly #losses = new Map<string, Losses>();
+  readonly #drawn: DrawnFaults;
+  #draws = 0;
 
-  constructor(cluster: WitnessedCluster, thread: ScriptThread, isRandom: boolean) {
+  constructor(cluster: WitnessedCluster, thread: ScriptThread, drawn: DrawnFaults, isRandom: boolean) {
+    this.#drawn = drawn;
     this.#thread = thread;
     this.#cluster = cluster;
     this.#random = isRandom ? cluster.simulation.random.stream('lost answers') : null;
@@ -76,6 +80,7 @@ export class LostAnswers {
   #throwIfLost(call: Call): void {
     if (!this.#takeOrder(call) && !this.#draw(call)) return;
     this.count += 1;
+    call.isAnswerLost = true;
     throw new OutcomeUnknown('the command was committed, but the simulation lost its answer', {
       reason: 'timed-out',
     });
@@ -94,7 +99,9 @@ export class LostAnswers {
     if (this.#random === null) return false;
     const text = print(value);
     const losses = this.#losses.get(text) ?? { count: 0, unanswered: new Set() };
-    if (this.#random.chance(LOST_PER_MILLE) && losses.count < LOSSES_IN_A_ROW_MAX) {
+    const number = this.#draws++;
+    const isDrawn = this.#random.chance(LOST_PER_MILLE) && losses.count < LOSSES_IN_A_ROW_MAX;
+    if (isDrawn && this.#drawn.begin('lost-answer', number)) {
       this.#losses.set(text, { count: losses.count + 1, unanswered: losses.unanswered.add(caller) });
       return true;
     }

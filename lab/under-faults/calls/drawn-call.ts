@@ -4,8 +4,8 @@ import { CommandRefused, InvalidOptions } from '../../../src/common/errors.ts';
 import type { Database } from '../../../src/definition/tables/database.ts';
 import { digestOf } from '../../../src/definition/tables/snapshot.ts';
 import { atSiteOf } from '../../sandbox/call-site.ts';
+import { copyCall, printedAs } from '../../search/print.ts';
 import { atDate } from '../instance/handler-date.ts';
-import { copyCall, printedAs } from '../instance/print.ts';
 import { PENDING, settledWithin } from '../instance/settle.ts';
 import { internalsOf, type UntypedStateMachine } from '../instance/untyped-machine.ts';
 

@@ -1,9 +1,9 @@
 import { remoteCodec } from '../../../src/common/codec/command-codec.ts';
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { failureIn } from '../../../src/definition/writes/entry.ts';
+import { print, printBriefly, printResult } from '../../search/print.ts';
 import type { ShownCall } from '../../world/results/shown-call.ts';
 import { describeDate } from '../instance/handler-date.ts';
-import { print, printBriefly, printResult } from '../instance/print.ts';
 
 /** The outcome of one command or query. */
 export interface Outcome {
@@ -35,6 +35,8 @@ export interface Call {
   follower?: string | undefined;
   /** The delay with which the answer reaches the script, after the time of `response`. */
   lateMs?: number;
+  /** Set if the command has committed, and a fault has kept its answer from the script. */
+  isAnswerLost?: boolean;
   /** The response, or null while the call is pending. */
   response: CallResponse | null;
 }
@@ -101,7 +103,13 @@ export function describeCall({
 /** @param dateMs - The date that the call's handler has read, if any. */
 export function shownCall(call: Call, isDefined: boolean, dateMs: number | undefined): ShownCall {
   const { caller, calledAtMs: atMs, response, follower, lateMs = 0 } = call;
-  const shown = { caller, text: describeCall(call) + describeDate(dateMs), atMs };
+  const hadFault = lateMs > 0 || call.isAnswerLost === true;
+  const shown = {
+    caller,
+    text: describeCall(call) + describeDate(dateMs),
+    atMs,
+    ...(hadFault && { hadFault }),
+  };
   if (response === null) return { ...shown, outcome: null };
   const whole = response.text || (response.kind === 'refused' ? 'no replica accepted it' : 'outcome unknown');
   const answer = call.kind === 'query' && isDefined ? withoutEnvelope(whole) : whole;

@@ -1,10 +1,10 @@
 import { hooks } from '../../../src/node/base/state-machine.ts';
 import { takesQueryContext } from '../../../src/node/reads/query-context.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
+import { copyQuery, describeQuery, print } from '../../search/print.ts';
 import { fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
 import type { Instance } from '../instance/instance.ts';
-import { copyQuery, describeQuery, print } from '../instance/print.ts';
 import { isReplicaSpecific } from '../instance/reference.ts';
 import { settled } from '../instance/settle.ts';
 import type { Subject } from '../instance/subject.ts';

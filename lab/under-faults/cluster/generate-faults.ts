@@ -1,4 +1,5 @@
-import type { Fault, Selector, TimelineStep } from '../../scenario/scenario.ts';
+import type { Selector, TimelineStep } from '../../scenario/scenario.ts';
+import { drawFault } from '../../search/vocabulary.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { FaultFamily } from '../options.ts';
 
@@ -6,6 +7,7 @@ import type { FaultFamily } from '../options.ts';
 export const RESTARTING: readonly FaultFamily[] = ['crash', 'power-cut'];
 
 const FAULTS_MAX = 4;
+const SHIFT_MS_MAX = 5_000;
 /** The minimum fault-free time between the end of one fault and the start of the next. */
 const RECOVERY_MS = 300;
 
@@ -36,32 +38,18 @@ export function generateFaults(
     if (family === 'wipe') left = left.filter((other) => other !== 'wipe');
     const beginsMs = at * share + random.integer(0, Math.floor(share / 3));
     const longestMs = (at + 1) * share - RECOVERY_MS - beginsMs;
-    steps.push({
-      atMs: beginsMs,
+    const { fault, forMs } = drawFault(family, {
       forMs: random.integer(Math.min(100, longestMs - 1), longestMs),
-      fault: faultOf(family, random),
-      line: at + 1,
+      on: victimOf(family, random),
+      random: random.stream(`form ${at}`),
+      drawShiftMs: () => random.integer(-SHIFT_MS_MAX, SHIFT_MS_MAX),
     });
+    steps.push({ atMs: beginsMs, forMs, fault, line: at + 1 });
   }
   return steps;
 }
 
-function faultOf(family: FaultFamily, random: SimulatedRandom): Fault {
-  const on: Selector = random.chance(500) ? { kind: 'leader' } : { kind: 'followers', count: 1 };
-  switch (family) {
-    case 'crash':
-      return { kind: 'crash', on, power: false };
-    case 'power-cut':
-      return { kind: 'crash', on: random.chance(500) ? { kind: 'all' } : on, power: true };
-    case 'partition':
-      return { kind: 'partition', shape: 'cut-off', on, from: null, direction: 'both' };
-    case 'pause':
-      return { kind: 'pause', on };
-    case 'slow-disk':
-      return { kind: 'disk', on, how: 'slows', latency: { fromMs: 20, toMs: 60 } };
-    case 'clock':
-      return { kind: 'clock', on, offsetMs: random.integer(-5_000, 5_000), ratePerMille: 1_000 };
-    case 'wipe':
-      return { kind: 'wipe', on };
-  }
+function victimOf(family: FaultFamily, random: SimulatedRandom): Selector {
+  const one: Selector = random.chance(500) ? { kind: 'leader' } : { kind: 'followers', count: 1 };
+  return family === 'power-cut' && random.chance(500) ? { kind: 'all' } : one;
 }

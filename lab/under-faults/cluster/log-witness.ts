@@ -13,12 +13,12 @@ import {
 } from '../../../src/storage/library-format.ts';
 import { parseTimeRecord, type TimeRecord } from '../../../src/storage/time-record.ts';
 import { commandIn } from '../../checkers/applied-command.ts';
+import { describeQuery, printBriefly } from '../../search/print.ts';
 import type { Chance, CommittedCall } from '../committed.ts';
 import { fail } from '../fault.ts';
 import type { DatedMachine } from '../instance/handler-date.ts';
 import { BLANK, Instance } from '../instance/instance.ts';
 import { NEW_YEAR_2026 } from '../instance/instance-time.ts';
-import { describeQuery, printBriefly } from '../instance/print.ts';
 import { createModelCheck, isReplicaSpecific } from '../instance/reference.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { internalsOf, type UntypedStateMachine } from '../instance/untyped-machine.ts';

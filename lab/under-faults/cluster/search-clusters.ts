@@ -1,11 +1,12 @@
 import { withFailoverByTimeout } from '../../features/failover/settings.ts';
 import { parseScenario } from '../../parser/parse.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import { print } from '../../search/print.ts';
+import { type Attempts, shrink } from '../../search/search.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Budget } from '../budget.ts';
 import { DeferredCall } from '../calls/drawn-call.ts';
 import { type Arbitraries, Draws } from '../draws.ts';
-import { print } from '../instance/print.ts';
 import type { Subject } from '../instance/subject.ts';
 import type { FaultFamily } from '../options.ts';
 import type { Step } from './clients.ts';
@@ -100,21 +101,24 @@ export async function shrinkTrial(
   budget: Budget,
 ): Promise<{ readonly smallest: ClusterOutcome; readonly choices: readonly number[] }> {
   const choices: number[] = [];
-  let smallest = found;
-  let isSmaller = true;
-  while (isSmaller) {
-    isSmaller = false;
-    for (const [choice, trial] of [...smallerThan(smallest.trial)].entries()) {
-      if (!budget.mayShrink()) return { smallest, choices };
-      const outcome = await runClusterTrial(subject, trial);
-      budget.spend(CLUSTER_COST + outcome.commands.length);
-      if (outcome.fault?.kind !== found.fault?.kind) continue;
-      smallest = outcome;
+  function* simplify({ trial }: ClusterOutcome): Attempts<ClusterTrial, ClusterOutcome> {
+    for (const [choice, smaller] of [...smallerThan(trial)].entries()) {
+      const outcome = yield smaller;
+      if (outcome === null) continue;
       choices.push(choice);
-      isSmaller = true;
-      break;
+      return yield* simplify(outcome);
     }
   }
+  const { smallest } = await shrink(
+    {
+      simplify,
+      run: (trial) => runClusterTrial(subject, trial),
+      signatureOf: ({ fault }) => fault?.kind ?? null,
+      charge: ({ commands }) => budget.spend(CLUSTER_COST + commands.length),
+    },
+    found,
+    budget,
+  );
   return { smallest, choices };
 }
 

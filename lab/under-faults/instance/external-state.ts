@@ -1,8 +1,8 @@
 import { types } from 'node:util';
+import { print, printField } from '../../search/print.ts';
 import { closureVariables, type Variable } from '../../support/hidden-state.ts';
 import { inspectContent } from '../../support/revealed.ts';
 import { EXTERNAL_DEPTH, LargeConstants } from './large-constants.ts';
-import { print, printField } from './print.ts';
 import { internalsOf, type UntypedStateMachine } from './untyped-machine.ts';
 
 /** Reading the variables is slow, and shrinking meets hundreds of faults. */

@@ -4,10 +4,10 @@ import { takesQueryContext } from '../../../src/node/reads/query-context.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { type Environment, withEnvironment } from '../../sandbox/environment.ts';
 import { limitedYields } from '../../sandbox/state-machine/held-timers.ts';
+import { copyQuery, describeQuery } from '../../search/print.ts';
 import { type Outcome, textOf } from '../cluster/calls.ts';
 import { failWaiting } from '../fault.ts';
 import type { CreatedMachine } from './created-machine.ts';
-import { copyQuery, describeQuery } from './print.ts';
 import { PENDING, QUERY_PATIENCE_MS, settled, settledWithin, settledWithoutIo } from './settle.ts';
 import type { Subject } from './subject.ts';
 

@@ -1,10 +1,10 @@
 import { CommandRefused } from '../../../src/common/errors.ts';
+import { describeQuery, printBriefly } from '../../search/print.ts';
 import { DeferredCall, SKIPPED } from '../calls/drawn-call.ts';
 import { type Outcome, textOf } from '../cluster/calls.ts';
 import { fail } from '../fault.ts';
 import { firstChangedKey } from './external-state.ts';
 import { Instance } from './instance.ts';
-import { describeQuery, printBriefly } from './print.ts';
 import type { Subject } from './subject.ts';
 
 /**

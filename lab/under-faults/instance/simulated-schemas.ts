@@ -2,7 +2,7 @@ import type { InputChecks, Validated } from '../../../src/definition/input-check
 import { malformedCall } from '../../../src/definition/refusals.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { currentEnvironment, type Environment, withEnvironment } from '../../sandbox/environment.ts';
-import { print } from './print.ts';
+import { print } from '../../search/print.ts';
 
 /** How the waits of a replica's schemas are simulated. */
 export type SchemaWaits = Required<Pick<Environment, 'timerClock' | 'computer' | 'onResource'>>;

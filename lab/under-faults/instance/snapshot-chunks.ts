@@ -1,8 +1,8 @@
 import { types } from 'node:util';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { type Environment, withEnvironment } from '../../sandbox/environment.ts';
+import { printBriefly } from '../../search/print.ts';
 import { FaultFound, fail } from '../fault.ts';
-import { printBriefly } from './print.ts';
 import type { UntypedStateMachine } from './untyped-machine.ts';
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;

@@ -1,8 +1,8 @@
+import { print, printBriefly } from '../../search/print.ts';
 import { imagesDuring } from '../disk/crash-points.ts';
 import { captureImage, type DirectoryImage, isSameImage } from '../disk/directory-image.ts';
 import { type FaultKind, fail } from '../fault.ts';
 import { type Checkpoint, Instance } from '../instance/instance.ts';
-import { print, printBriefly } from '../instance/print.ts';
 import { describeCommand, firstDifference, type Reference } from '../instance/reference.ts';
 import { CLUSTER, recordsAt } from '../instance/store-driver.ts';
 import type { Subject } from '../instance/subject.ts';

@@ -1,6 +1,8 @@
 // Shrinking removes commands before it simplifies any value, because each later attempt is then cheaper. The order of the
 // attempts depends only on which of them have failed, so one bit for each attempt records the result for a replay.
+
 import type * as fc from 'fast-check';
+import { shrink as shrinkRun } from '../../search/search.ts';
 import type { Budget } from '../budget.ts';
 import type { Arbitraries } from '../draws.ts';
 import type { Fault } from '../fault.ts';
@@ -16,8 +18,14 @@ export interface StandaloneFailure {
   readonly shrunk: bigint;
 }
 
-/** Yields smaller cases, and is told of each whether it has failed. */
-type Attempts<Result = void> = Generator<Trial, Result, boolean>;
+interface Attempt {
+  readonly trial: Trial;
+  readonly fault: Fault | null;
+  readonly bytes: number;
+}
+
+/** Yields smaller cases, and gets null for each that has not failed. */
+type Attempts<Result = void> = Generator<Trial, Result, unknown>;
 
 /** @param isSame - Whether a smaller case shows the same bug. Default: it breaks the same rule. */
 export async function shrink(
@@ -26,20 +34,23 @@ export async function shrink(
   first: Pick<StandaloneFailure, 'fault' | 'trial'>,
   isSame = (fault: Fault): boolean => fault.kind === first.fault.kind && fault.rule === first.fault.rule,
 ): Promise<StandaloneFailure> {
-  const attempts = new Shrinker(arbitraries, first.trial).attempts();
-  let smallest: StandaloneFailure = { ...first, shrunk: 0n };
-  let next = attempts.next();
-  for (let bit = 1n; !next.done && budget.mayShrink(); bit <<= 1n) {
-    const trial = next.value;
-    const { bytesHandled } = arbitraries.subject;
-    // An error of the test's own functions must not hide the failure that is known.
-    const fault = await faultOf(arbitraries.subject, trial).catch(() => null);
-    budget.spend(trial.commands.length, arbitraries.subject.bytesHandled - bytesHandled);
-    const hasFailed = fault !== null && isSame(fault);
-    if (hasFailed) smallest = { fault, trial, shrunk: smallest.shrunk | bit };
-    next = attempts.next(hasFailed);
-  }
-  return smallest;
+  const { subject } = arbitraries;
+  const { smallest, failedAttempts } = await shrinkRun<Trial, Attempt>(
+    {
+      simplify: ({ trial }) => new Shrinker(arbitraries, trial).attempts(),
+      async run(trial) {
+        const { bytesHandled } = subject;
+        // An error of the test's own functions must not hide the failure that is known.
+        const fault = await faultOf(subject, trial).catch(() => null);
+        return { trial, fault, bytes: subject.bytesHandled - bytesHandled };
+      },
+      signatureOf: ({ fault }) => (fault !== null && isSame(fault) ? 'the same bug' : null),
+      charge: ({ trial, bytes }) => budget.spend(trial.commands.length, bytes),
+    },
+    { ...first, bytes: 0 },
+    budget,
+  );
+  return { fault: smallest.fault as Fault, trial: smallest.trial, shrunk: failedAttempts };
 }
 
 /** Runs only the case to which an earlier `shrink` has come. Returns null if it passes now. */
@@ -51,7 +62,7 @@ export async function repeatShrunk(
   const shrinker = new Shrinker(arbitraries, drawn);
   const attempts = shrinker.attempts();
   let next = attempts.next();
-  for (let bits = shrunk; bits > 0n && !next.done; bits >>= 1n) next = attempts.next((bits & 1n) === 1n);
+  for (let bits = shrunk; bits > 0n && !next.done; bits >>= 1n) next = attempts.next(bits & 1n || null);
   const fault = await faultOf(arbitraries.subject, shrinker.smallest);
   return fault && { fault, trial: shrinker.smallest, shrunk };
 }
@@ -82,7 +93,7 @@ class Shrinker {
 
   *#attempt(change: Partial<Trial>): Attempts<boolean> {
     const trial = { ...this.smallest, ...change };
-    const hasFailed = yield trial;
+    const hasFailed = (yield trial) !== null;
     if (hasFailed) this.smallest = trial;
     return hasFailed;
   }

@@ -1,8 +1,8 @@
 import { isOfItems } from '../../../src/common/items/items.ts';
+import { describeQuery, printInOrder } from '../../search/print.ts';
 import { describeDivergence, FaultFound, fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
 import { Instance } from '../instance/instance.ts';
-import { describeQuery, printInOrder } from '../instance/print.ts';
 import {
   findQueryDifference,
   finishedInstance,

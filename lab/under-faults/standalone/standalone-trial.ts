@@ -1,8 +1,8 @@
+import { printBriefly, printInOrder, printResult } from '../../search/print.ts';
 import type { Outcome } from '../cluster/calls.ts';
 import { describeDivergence, FaultFound, fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
 import { Instance } from '../instance/instance.ts';
-import { printBriefly, printInOrder, printResult } from '../instance/print.ts';
 import {
   createModelCheck,
   describeCommand,

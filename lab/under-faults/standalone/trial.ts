@@ -1,7 +1,7 @@
 import { COMMAND_BYTES_MAX } from '../../../src/node/options.ts';
+import { printBriefly } from '../../search/print.ts';
 import type { Committed } from '../committed.ts';
 import { fail } from '../fault.ts';
-import { printBriefly } from '../instance/print.ts';
 import type { Subject } from '../instance/subject.ts';
 import { NO_PAUSE, type Pause, pausesOfCommands } from '../timers/pauses.ts';
 

@@ -1,5 +1,5 @@
+import { describeQuery } from '../../search/print.ts';
 import { BLANK, Instance } from '../instance/instance.ts';
-import { describeQuery } from '../instance/print.ts';
 import { isReplicaSpecific } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
 

@@ -1,7 +1,7 @@
 import { parseTimerName } from '../../../src/definition/handler-meta.ts';
 import { EXPIRY_TIMER } from '../../../src/definition/idempotency.ts';
 import { formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
-import { printBriefly } from '../instance/print.ts';
+import { printBriefly } from '../../search/print.ts';
 
 export interface LateTimer {
   readonly name: string;

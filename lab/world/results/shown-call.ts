@@ -5,6 +5,8 @@ export interface ShownCall {
   readonly caller: string;
   readonly text: string;
   readonly atMs: number;
+  /** Set if a fault has lost or delayed its answer. A failure then always lists the call. */
+  readonly hadFault?: boolean;
   /** Null if the call has not returned. */
   readonly outcome: {
     readonly kind: OperationOutcome['kind'];

@@ -33,7 +33,7 @@ it("a failure has its seed, the script's stack, and the last calls and faults", 
   );
   expect(error).toMatchObject({ seed: 2, cause: expect.any(CommandRefused) });
   expect(error.message).toMatch(
-    /crash: n1.*client 1: propose\(5\) -> 5.*n1: propose\(-6\) -> the refusal 'too little'.*seed: 2, runs: 1/s,
+    /crash: n1.*client 1: propose\(5\) -> 5.*n1: propose\(-6\) -> the refusal 'too little'.*replay: '2:0@/s,
   );
   expect(firstFrame(error)).toMatch(/overdraw .*failures.test.ts/);
 });

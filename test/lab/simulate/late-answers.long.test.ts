@@ -89,11 +89,19 @@ it('one result or refusal in five is 20 ms to 5 s late, which counts as a fault 
   ]);
 });
 
-it('a failure shows which answer was late', async () => {
-  const run = simulate({ ...counter, faults: ['late-answer'] }, async (cluster) => {
-    const client = cluster.client();
-    for (let call = 0; call < 15; call += 1) await client.propose(1);
-    throw new Error('a slip');
-  });
-  await expect(run).rejects.toThrow(/propose\(1\) -> \d+, which reached the script \d+ ms late/);
+it('a failure is shrunk to one late answer, which it shows however early that was, and its replay repeats it', async () => {
+  const failureOf = (options: object) =>
+    simulate({ ...counter, faults: ['late-answer'], ...options }, async (cluster) => {
+      const client = cluster.client();
+      const beganAt = Date.now();
+      for (let call = 0; call < 15; call += 1) await client.propose(1);
+      const tookMs = Date.now() - beganAt;
+      for (let call = 0; call < 20; call += 1) await client.read();
+      if (tookMs > 500) throw new Error('a slip');
+    }).catch((error) => error);
+  const { message, replay } = await failureOf({ runs: 5 });
+  expect(message.match(/.* ms late/g)).toEqual([
+    expect.stringMatching(/propose\(1\) -> \d+, which reached the script \d+ ms late/),
+  ]);
+  expect((await failureOf({ replay })).message).toBe(message);
 });

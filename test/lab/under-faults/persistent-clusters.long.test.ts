@@ -6,7 +6,7 @@ import { Level } from 'level';
 import { describe, expect, it } from 'vitest';
 import { connectSqlite } from '../../../bench/support/sqlite-driver.ts';
 import { type AnyStateMachine, parseScenario, replicaDirectory, underFaults } from '../../../lab/index.ts';
-import { withRelease } from '../../../lab/support/replay-release.ts';
+import { withRelease } from '../../../lab/search/replay-release.ts';
 import { playOnMachine } from '../../../lab/under-faults/under-faults.ts';
 import { CommandRefused, type StateCommit, type StoredState } from '../../../src/index.ts';
 import { levelStateMachine } from '../../../src/level/index.ts';

@@ -1,7 +1,7 @@
 import { CommandRefused, cell, defineStateMachine, table } from 'kontiki';
 import { fc, simulate, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
-import { withRelease } from '../../../lab/support/replay-release.ts';
+import { withRelease } from '../../../lab/search/replay-release.ts';
 import { stepsBetweenTimers } from '../../../lab/under-faults/timers/timer-stops.ts';
 
 const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000];

@@ -94,3 +94,8 @@ export function checkRange(range: RangeUs, what: string): RangeUs {
   }
   return range;
 }
+
+/** Draws one of the items. */
+export function pick<Item>(random: SimulatedRandom, items: readonly Item[]): Item {
+  return items[random.integer(0, items.length)] as Item;
+}

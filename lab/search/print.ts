@@ -1,6 +1,6 @@
-import { isEnvelope, originOf } from '../../../src/definition/envelope.ts';
-import { NO_ORIGIN } from '../../../src/definition/origin.ts';
-import { inspectContent } from '../../support/revealed.ts';
+import { isEnvelope, originOf } from '../../src/definition/envelope.ts';
+import { NO_ORIGIN } from '../../src/definition/origin.ts';
+import { inspectContent } from '../support/revealed.ts';
 
 /**
  * Formats a value as canonical text, so that equivalent values give equal strings. The text includes all
@@ -124,3 +124,6 @@ export function copyQuery(query: unknown): unknown {
     return query;
   }
 }
+
+/** Formats the length of a fault, rounded for a sentence. */
+export const formatLength = (ms: number): string => (ms < 2000 ? `${ms} ms` : `${Math.round(ms / 1000)} s`);

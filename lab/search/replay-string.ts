@@ -1,10 +1,11 @@
-import { splitRelease, withRelease } from '../support/replay-release.ts';
+import { splitRelease, withRelease } from './replay-release.ts';
 
 /**
- * The forms of the option `replay`, each of which is followed by its release:
+ * The forms of the option `replay` of `simulate` and `serviceUnderFaults`, each of which is followed by its release:
  *
  * - `SEED:RUN:ID...` is a run of the search, with the ids of its faults.
- * - `SEED:0` is the survey, and a scenario's first run. `SEED:0:N` is the scenario's run with the seed SEED + N.
+ * - `SEED:0:ID...` is a script's run with that seed, and with these of its random faults.
+ * - For a service, `SEED:0` is the survey, and a scenario's first run. `SEED:0:N` is the scenario's run with the seed SEED + N.
  *
  * A string needs no fingerprint, because every replay that passes has a warning.
  */
@@ -22,6 +23,10 @@ export function parseReplay(text: string): Replay | null {
   if (ids === undefined) return null;
   return { seed: Number(seed), number: Number(number), ids: ids.split(':').slice(1).map(Number) };
 }
+
+export const REPLAY_EXPECTED = "the string from a failure's message, such as '42:7:0@0.13.0'";
+
+export const isReplay = (text: unknown): boolean => typeof text === 'string' && parseReplay(text) !== null;
 
 export function formatReplay({ seed, number, ids }: Replay): string {
   return withRelease([seed, number, ...ids].join(':'));
