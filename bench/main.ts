@@ -16,6 +16,8 @@ import { benchLimits, LIMIT_CASE_NAMES } from './limits.ts';
 import { benchManyGroups } from './many-groups.ts';
 import { benchMemory } from './memory.ts';
 import { benchPeers } from './peers.ts';
+import { measureBacklogs } from './queues/backlog.ts';
+import { benchQueues } from './queues.ts';
 import { benchSilentLeader } from './silent-leader.ts';
 import { benchStorage } from './storage.ts';
 import { HEAP_VARIABLE } from './support/ipc.ts';
@@ -36,6 +38,8 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
     benchTables(scratch, roundTripMs, flags.load ?? TABLE_LOADS, flags.other, 5),
   ladder: (trials = 5) => benchLadder(scratch, flags.other, trials),
   credentials: (rounds = 240) => benchCredentials(scratch, rounds),
+  queues: (rounds = 7) => benchQueues(scratch, rounds),
+  'queue-backlog': () => measureBacklogs(),
   distance: async (roundTripMs) => {
     for (const each of roundTripMs === undefined ? [2, 20] : [roundTripMs])
       await benchDistance(scratch, each, (flags.load ?? OPERATIONS) as Operation[], flags);
