@@ -17,6 +17,7 @@ const longCore = shortGate.map((path) => (path.endsWith('/') ? `${path}**/*.long
 /** Slow tests in which no call on real processes may time out. They run after the others, on an idle machine. */
 const longAlone = [
   'test/promises/upgrade/processes.long.test.ts',
+  'test/promises/upgrade/queues.long.test.ts',
   'test/promises/upgrade/secret.long.test.ts',
 ];
 /** The tests of `npm run test:fuzzer`, which run fuzzing campaigns, or check that the lab detects mutants. */
