@@ -1,5 +1,8 @@
 import { isEnvelope, originOf } from '../../src/definition/envelope.ts';
+import { LEASE_CALL } from '../../src/definition/leases/protocol.ts';
 import { NO_ORIGIN } from '../../src/definition/origin.ts';
+import { addressIn, isRound } from '../../src/definition/queues/protocol.ts';
+import { formatCounted } from '../../src/tooling/quantities.ts';
 import { inspectContent } from '../support/revealed.ts';
 
 /**
@@ -51,7 +54,7 @@ function normalize(text: string): string {
 export function printBriefly(value: unknown): string {
   if (standIns.has(value as object)) return printBriefly(standIns.get(value as object));
   if (Array.isArray(value) && calls.has(value))
-    return `${value[1]}(${value[2] === undefined ? '' : printBriefly(value[2])})${describeOrigin(value)}${calls.get(value)}`;
+    return `${printHoldersCall(value) ?? `${value[1]}(${value[2] === undefined ? '' : printBriefly(value[2])})`}${describeOrigin(value)}${calls.get(value)}`;
   const options = { ...fullDepth, maxArrayLength: 20, maxStringLength: 100, depth: 6 };
   const text = inspectContent(value, options).replaceAll(NO_PROTOTYPE, '');
   return text.length <= BRIEF_LENGTH ? text : `${text.slice(0, BRIEF_LENGTH)}…`;
@@ -127,3 +130,36 @@ export function copyQuery(query: unknown): unknown {
 
 /** Formats the length of a fault, rounded for a sentence. */
 export const formatLength = (ms: number): string => (ms < 2000 ? `${ms} ms` : `${Math.round(ms / 1000)} s`);
+
+/** A command or a query of a state machine, as its client gets it. */
+export interface MachineCall {
+  readonly kind: 'command' | 'query';
+  readonly value: unknown;
+  readonly consistency?: string | undefined;
+}
+
+/** Formats a call as the user wrote it: `reserve('a1')` for a definition's call that `printedAsCall` has marked, or else `propose(5)`. */
+export function printCall({ kind, value, consistency }: MachineCall): string {
+  const options = consistency === undefined ? null : printBriefly({ consistency });
+  if (calls.has((standIns.get(value as object) ?? value) as object))
+    return options === null ? printBriefly(value) : `${printBriefly(value)} with ${options}`;
+  const given =
+    options === null
+      ? value === undefined
+        ? ''
+        : printBriefly(value)
+      : `${printBriefly(value)}, ${options}`;
+  return `${kind === 'command' ? 'propose' : 'read'}(${given})`;
+}
+
+/** Formats the call with which the library keeps a lease or works on a queue, or returns null for one of the user's. */
+function printHoldersCall([, name, input]: readonly unknown[]): string | null {
+  const [action, ttlMs] = Array.isArray(input) ? input : [];
+  if (name === LEASE_CALL)
+    return action === 'grant' ? `lease(${printBriefly({ ttlMs })})` : `lease.${String(action)}()`;
+  const address = addressIn(String(name));
+  if (address === null) return null;
+  const work = `${address.queue}.work(${address.group === undefined ? '' : printBriefly({ group: address.group })})`;
+  if (!isRound(input)) return work;
+  return `${work} [reports ${formatCounted(input[3].length, 'attempt')}, and claims up to ${input[2]}]`;
+}

@@ -2,16 +2,19 @@ import { InvalidOptions } from '../../src/common/errors.ts';
 import { parseRecord } from '../../src/coordination/jobs/job-record.ts';
 import { scheduleOf } from '../../src/coordination/jobs/schedule.ts';
 import type { Service } from '../../src/service/service.ts';
+import { AimedFaults } from '../programs/aimed-faults.ts';
+import { placeOf } from '../programs/calls.ts';
+import type { RunPlan } from '../programs/planning/plan.ts';
+import type { Observer, RunContext } from '../programs/run-context.ts';
+import type { UserProgram } from '../programs/user-program.ts';
 import { NotSimulated } from '../sandbox/application/refusal.ts';
+import { formatLength } from '../search/print.ts';
 import { SimulationFailed } from '../world/simulated/engine/simulation.ts';
 import type { Running } from '../world/simulated/service/instance.ts';
-import { placeOf } from './calls.ts';
-import { FaultInjector, formatDuration } from './faults.ts';
+import { Timeline } from '../world/timeline.ts';
 import { type AnyOptions, DURATION_MS } from './options.ts';
-import type { RunPlan } from './plan.ts';
-import { type Observer, RunContext } from './run-context.ts';
 import { ScenarioFaults } from './scenario/scenario-faults.ts';
-import { UserProgram } from './user-program.ts';
+import { ServiceCluster } from './service-cluster.ts';
 
 export interface RunSettings {
   readonly observe?: Observer;
@@ -34,7 +37,7 @@ export class ApplicationRun {
   readonly #options: AnyOptions;
   readonly #settings: RunSettings;
   readonly #programs: readonly UserProgram[];
-  readonly #injector: FaultInjector;
+  readonly #aimed: AimedFaults;
   #hasEnded = false;
 
   constructor(options: AnyOptions, plan: RunPlan, settings: RunSettings = {}) {
@@ -42,15 +45,13 @@ export class ApplicationRun {
       this.scenarioFaults?.observe(observation, group);
       settings.observe?.(observation, group);
     };
-    const run = new RunContext(options, plan, plan.scenario ? observe : settings.observe);
-    const release = { ...options, ...options.previous, app: options.previous?.app ?? options.app };
-    this.context = run;
+    const cluster = new ServiceCluster(options, plan, plan.scenario ? observe : settings.observe);
+    this.context = cluster.run;
     this.#options = options;
     this.#settings = settings;
-    this.#programs = run.ids.map((id) => new UserProgram(run, id, release));
-    this.#injector = new FaultInjector(run, this.#programs);
-    this.scenarioFaults = plan.scenario && new ScenarioFaults(plan.scenario, run, this.#programs);
-    run.faultAt = this.#injector.faultAt;
+    this.#programs = cluster.instances;
+    this.#aimed = new AimedFaults(cluster, timelineOf(cluster));
+    this.scenarioFaults = plan.scenario && new ScenarioFaults(plan.scenario, cluster);
   }
 
   /** @throws InvalidOptions if a module cannot be loaded, or `start` refuses an option. */
@@ -104,7 +105,7 @@ export class ApplicationRun {
     run.world = await run.worldThread.run(() => world?.());
     for (const { instance } of this.#programs) instance.start();
     if (previous !== undefined)
-      run.simulation.schedule(durationMs * 250, 'deploy', () => this.#injector.deploy(this.#options));
+      run.simulation.schedule(durationMs * 250, 'deploy', () => this.#aimed.deploy());
     // A fault during a call can begin just after the window. A short scenario must not end the run before its jobs are due.
     await Promise.all([
       this.scenarioFaults?.play(),
@@ -128,7 +129,7 @@ export class ApplicationRun {
     if (!(await run.until(isHealed, patienceMs)))
       run.fail(
         'The cluster did not recover',
-        new Error(`not all instances were ready after ${formatDuration(patienceMs)}`),
+        new Error(`not all instances were ready after ${formatLength(patienceMs)}`),
       );
     const dueBy = run.worldThread.clock.wall();
     await run.until(() =>
@@ -176,7 +177,7 @@ export class ApplicationRun {
     if (busy !== undefined) {
       const call = [...(busy.tracer?.pending ?? [])].at(-1);
       const where = call === undefined ? '' : `, in ${placeOf(call)}`;
-      const why = `${busy.instance.id} was still running ${formatDuration(this.#patienceMs)} after its \`signal\` was aborted${where}`;
+      const why = `${busy.instance.id} was still running ${formatLength(this.#patienceMs)} after its \`signal\` was aborted${where}`;
       run.fail('The application did not return', new Error(why));
     }
     // Work in the background, such as a job's handler, gets time to finish. A campaign may wait for ever.
@@ -216,7 +217,7 @@ export class ApplicationRun {
     const { simulation } = this.context;
     return new Promise((resolve, reject) => {
       const timeout = simulation.schedule(this.#patienceMs * 1000, 'timeout', () =>
-        reject(new Error(`it did not return within ${formatDuration(this.#patienceMs)}`)),
+        reject(new Error(`it did not return within ${formatLength(this.#patienceMs)}`)),
       );
       void threads.app
         .run(() => work(service))
@@ -224,4 +225,18 @@ export class ApplicationRun {
         .then(() => simulation.cancel(timeout));
     });
   }
+}
+
+/** A scenario has a timeline of its own, which also judges how the cluster recovers from each step. */
+function timelineOf({ run, world }: ServiceCluster): Timeline {
+  const { simulation } = run;
+  return new Timeline({
+    world,
+    random: simulation.random.stream('aimed steps'),
+    recoveryWithinMs: PATIENCE * run.outlastMs,
+    nowMs: () => run.nowMs,
+    schedule: (delayMs, label, callback) => simulation.schedule(delayMs * 1000, label, callback),
+    onInject: () => {},
+    onMissed: () => {},
+  });
 }

@@ -9,54 +9,15 @@ import {
   type OptionTable,
   required,
 } from '../../src/raft/option-validation.ts';
-import { isUrl, type ServiceOptions, serviceOptions } from '../../src/service/options.ts';
+import { serviceOptions } from '../../src/service/options.ts';
 import type { Service } from '../../src/service/service.ts';
+import { type AnyRelease, anApplication, type FetchHandler, type Release } from '../programs/application.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { parseReplay } from '../search/replay-string.ts';
+import { isReplay, REPLAY_EXPECTED } from '../search/replay-string.ts';
+import { type FaultName, faultsOf } from '../search/vocabulary.ts';
 
-/** The second argument of an application under `serviceUnderFaults`. */
-export interface ApplicationContext<World> {
-  /** The result of the option `world`. All instances share it, and it survives their crashes. */
-  readonly world: World;
-  /**
-   * Makes a request to a system outside the cluster, and resolves with the result of `effect`. The request takes time, and
-   * faults can occur around it. It can reject with the code `ECONNREFUSED` without running `effect`, or with `ETIMEDOUT`
-   * although `effect` has run or will still run.
-   */
-  readonly outside: <Result>(name: string, effect: () => Result | PromiseLike<Result>) => Promise<Result>;
-  /** Aborts when the instance is to shut down, for a deploy or at the end of the run. The application must then return. */
-  readonly signal: AbortSignal;
-}
-
-export type Application<World, Value> = (
-  cluster: Service<Value>,
-  context: ApplicationContext<World>,
-) => unknown;
-
-/** One release of an application, with the options that it passes to `start`. */
-export interface Release<World, Value>
-  extends Pick<ServiceOptions, 'sql' | 'module' | 'node' | 'coordinator' | 'storage'> {
-  /**
-   * Runs on each instance once it is ready, and again after each restart. It can be the path or URL of a module that
-   * exports it as `app` or by default. Each start then loads that module afresh, so that its variables are not shared.
-   */
-  readonly app: Application<World, Value> | string | URL;
-}
-
-export const faultKinds = [
-  'crash',
-  'pause',
-  'blocked-event-loop',
-  'partition',
-  'disk',
-  'clock',
-  'lost-answer',
-  'deploy',
-  'outage',
-  'slow-request',
-  'error-response',
-] as const;
-export type ServiceFaultKind = (typeof faultKinds)[number];
+export type ServiceFaultKind = FaultName<'instance'>;
+export const faultKinds = faultsOf('instance');
 
 /** The options of `serviceUnderFaults`. Only `app` is required. */
 export interface ServiceUnderFaultsOptions<World, Value = unknown> extends Release<World, Value> {
@@ -66,7 +27,7 @@ export interface ServiceUnderFaultsOptions<World, Value = unknown> extends Relea
    * Answers the application's calls of the global `fetch`, which get the faults of a network and a provider. Default: the stub
    * with which the test has replaced `fetch`, if there is one.
    */
-  readonly fetch?: ((request: Request, world: World) => Response | PromiseLike<Response>) | undefined;
+  readonly fetch?: FetchHandler<World> | undefined;
   /** Runs once the faults have ended and the applications have returned. Throwing or returning false fails the test. */
   readonly check?: ((cluster: Service<Value>, world: World) => unknown) | undefined;
   /** The options in which the release that is deployed now differs. Each run starts with it, and has a rolling deploy. */
@@ -117,15 +78,9 @@ export interface ServiceUnderFaultsReport {
 }
 
 export type AnyOptions = ServiceUnderFaultsOptions<unknown>;
-export type AnyRelease = Release<unknown, unknown>;
 
 export const DURATION_MS = 15_000;
-export const isPath = (value: unknown): value is string | URL => isText(value) || isUrl(value);
 
-const anApplication = expecting(
-  'a function, or the path or URL of a module',
-  (app) => typeof app === 'function' || isPath(app),
-);
 const { sql, node, coordinator, storage } = serviceOptions as OptionTable<Omit<AnyRelease, 'app'>>;
 const release: OptionTable<Partial<AnyRelease>> = {
   app: anApplication,
@@ -161,10 +116,7 @@ const table: OptionTable<AnyOptions> = {
     (value) => isOptions(value) && 'durationMs' in value && 'timeline' in value,
   ),
   seed: expecting('an integer', Number.isSafeInteger),
-  replay: expecting(
-    "the string from a failure's message, such as '42:7:0@0.13.0'",
-    (text) => isText(text) && parseReplay(text) !== null,
-  ),
+  replay: expecting(REPLAY_EXPECTED, isReplay),
   html: expecting('a path or false', (path) => path === false || isText(path)),
 };
 

@@ -1,29 +1,28 @@
-import { inspect } from 'node:util';
-import { messageOf } from '../../src/platform/thrown-value.ts';
 import { formatCounted } from '../../src/tooling/quantities.ts';
+import { describeFailure } from '../programs/explanation/describe-failure.ts';
+import type { RunPlan } from '../programs/planning/plan.ts';
+import type { RunContext } from '../programs/run-context.ts';
 import { NotSimulated } from '../sandbox/application/refusal.ts';
 import { withApplicationSandbox } from '../sandbox/application/thread-environment.ts';
-import { realNow } from '../sandbox/real-clock.ts';
 import type { Scenario } from '../scenario/scenario.ts';
+import { Budget } from '../search/budget.ts';
+import { withProgress } from '../search/progress.ts';
 import { warnOfOtherRelease } from '../search/replay-release.ts';
 import { formatReplay, parseReplay, type Replay } from '../search/replay-string.ts';
+import { findFailure } from '../search/search.ts';
 import { defaultSeed } from '../support/default-seed.ts';
-
-import { outOfTime, TestUndecided } from '../support/undecided.ts';
-
+import { outOfTime } from '../support/undecided.ts';
+import type { ApplicationRun } from './application-run.ts';
+import { ApplicationRuns, differenceBetween, signatureOf } from './application-runs.ts';
 import { ApplicationAtFault } from './errors.ts';
-import { describeFailure } from './explanation/describe-failure.ts';
-import { FailurePage } from './explanation/failure-page.ts';
+import { FailurePage } from './failure-page.ts';
 import {
   type AnyOptions,
   type ServiceUnderFaultsOptions,
   type ServiceUnderFaultsReport,
   validate,
 } from './options.ts';
-import type { RunPlan } from './plan.ts';
-import type { RunContext } from './run-context.ts';
 import { timelinePlans, withScenario } from './scenario/scenario-options.ts';
-import { differenceBetween, Search, signatureOf } from './search.ts';
 
 /**
  * Runs an application of `kontiki/service` on simulated instances, and injects faults around its own calls. See
@@ -38,8 +37,8 @@ export async function serviceUnderFaults<World = undefined, Value = unknown>(
   options: ServiceUnderFaultsOptions<World, Value>,
 ): Promise<ServiceUnderFaultsReport> {
   validate(options as AnyOptions);
-  const report = await withApplicationSandbox(() =>
-    new ApplicationTest(withScenario(options as AnyOptions)).run(),
+  const report = await withProgress('serviceUnderFaults', () =>
+    withApplicationSandbox(() => new ApplicationTest(withScenario(options as AnyOptions)).run()),
   );
   if (report.warnings !== undefined)
     process.emitWarning(`serviceUnderFaults: ${report.warnings.join('; ')}`, {
@@ -50,34 +49,38 @@ export async function serviceUnderFaults<World = undefined, Value = unknown>(
   return warnings.length === 0 ? report : { ...report, warnings };
 }
 
+/** A plan has few faults, so shrinking seldom needs this many runs. */
+const SHRINK_RUNS = 80;
+
 class ApplicationTest {
   readonly #options: AnyOptions;
   readonly #seed: number;
   readonly #replayed: Replay | null;
-  readonly #search: Search;
-  readonly #deadlineMs: number;
+  readonly #runs: ApplicationRuns;
+  readonly #budget: Budget;
   readonly #totals = { runs: 0, faults: 0, calls: 0 };
 
   constructor(options: AnyOptions) {
-    const { replay, runs, timeMs = Infinity } = options;
+    const { replay } = options;
     const replayed = replay === undefined ? null : parseReplay(replay);
     const seed = replayed?.seed ?? options.seed ?? defaultSeed();
     this.#options = options;
     this.#seed = seed;
     this.#replayed = replayed;
-    this.#search = new Search(options, seed);
-    this.#deadlineMs = runs === undefined ? realNow() + timeMs : Infinity;
+    this.#runs = new ApplicationRuns(options, seed);
+    this.#budget = new Budget(options, SHRINK_RUNS);
   }
 
   async run(): Promise<ServiceUnderFaultsReport> {
-    const failed = await this.#search.survey();
+    const failed = await this.#runs.survey();
     if (failed !== null) throw await this.#explain(failed);
     const { scenario, rounds } = this.#options;
     const warnings = scenario === undefined ? [] : await this.#playTimeline(scenario);
     if (this.#replayed !== null) warnings.push(...(await this.#replay(this.#replayed)));
     else if (scenario === undefined || rounds !== undefined) warnings.push(...(await this.#explore()));
-    if (this.#replayed === null) this.#checkGaps();
-    const { coverage } = this.#search;
+    if (this.#replayed === null)
+      this.#runs.rounds.checkGaps('serviceUnderFaults', this.#seed, this.#options.gaps);
+    const { coverage } = this.#runs.rounds;
     return {
       seed: this.#seed,
       ...this.#totals,
@@ -86,26 +89,14 @@ class ApplicationTest {
     };
   }
 
-  #checkGaps(): void {
-    const gaps = this.#search.findFailingCalls().filter(({ name }) => !this.#options.gaps?.includes(name));
-    if (gaps.length === 0) return;
-    throw new TestUndecided(
-      [
-        `serviceUnderFaults is undecided with seed ${this.#seed}, because it has not tested every call:`,
-        ...gaps.map(({ message }) => `  ${message}`),
-        `If that is intended, add the option gaps: [${gaps.map(({ name }) => inspect(name)).join(', ')}]`,
-      ].join('\n'),
-    );
-  }
-
   /** Each run has the next seed. Returns the warnings. */
   async #playTimeline(scenario: Scenario): Promise<string[]> {
     const replayed = this.#replayed;
     const length = replayed === null ? (this.#options.runs ?? 1) : Number(replayed.number === 0);
     const seeds = Array.from({ length }, (_, run) => this.#seed + (replayed?.ids[0] ?? run));
     const warnings = new Set<string>();
-    for (const plan of seeds.flatMap((seed) => timelinePlans(scenario, seed, this.#search.windows))) {
-      const { context, scenarioFaults } = await this.#search.execute(plan);
+    for (const plan of seeds.flatMap((seed) => timelinePlans(scenario, seed, this.#runs.rounds.windows))) {
+      const { context, scenarioFaults } = await this.#runs.execute(plan);
       if (context.failure !== null) throw await this.#explain(context);
       const doubt = scenarioFaults?.subjectRun.violation;
       if (doubt) warnings.add(doubt.message);
@@ -118,8 +109,8 @@ class ApplicationTest {
   async #replay({ number, ids }: Replay): Promise<string[]> {
     const warning = 'only one run was replayed: remove `replay` to search again';
     if (number === 0) return [warning];
-    const plan = this.#search.planOf(number);
-    const { context } = await this.#search.execute({
+    const plan = this.#runs.rounds.planOf(number);
+    const { context } = await this.#runs.execute({
       ...plan,
       faults: plan.faults.filter(({ id }) => ids.includes(id)),
     });
@@ -131,26 +122,36 @@ class ApplicationTest {
   }
 
   async #explore(): Promise<string[]> {
-    const search = this.#search;
-    const { runs, scenario } = this.#options;
-    const nondeterminism = await search.findNondeterminism();
-    const isCancelled = (): boolean => realNow() > this.#deadlineMs;
-    let number = 0;
-    for (const plan of search.plans()) {
-      if (number++ === runs && scenario === undefined) break;
-      const { context, wasCancelled } = await search.execute(plan, { isCancelled });
-      if (context.failure !== null) throw await this.#explain(await search.shrink(context));
-      if (wasCancelled && !search.hasEndedRound) throw outOfTime('serviceUnderFaults', 'one full round');
-      if (wasCancelled) break;
-      this.#count(context);
-    }
+    const { rounds } = this.#runs;
+    const { runs = Infinity, scenario } = this.#options;
+    const nondeterminism = await this.#runs.findNondeterminism();
+    const hasTime = this.#budget.until(1);
+    const plans = rounds.plans(this.#options).take(scenario === undefined ? runs : Infinity);
+    let isOutOfTime = false;
+    const failed = await findFailure<RunPlan, ApplicationRun>({
+      *draw() {
+        for (const plan of plans) {
+          yield plan;
+          if (isOutOfTime) return;
+        }
+      },
+      run: (plan) => this.#runs.execute(plan, { isCancelled: () => !hasTime() }),
+      signatureOf: ({ context }) => signatureOf(context),
+      onPassed: ({ context, wasCancelled }) => {
+        isOutOfTime = wasCancelled;
+        if (!wasCancelled) this.#count(context);
+      },
+      coverage: () => rounds.coverage,
+    });
+    if (failed !== null) throw await this.#explain(await this.#runs.shrink(failed.context, this.#budget));
+    if (isOutOfTime && !rounds.hasEndedRound) throw outOfTime('serviceUnderFaults', 'one full round');
     return [...(nondeterminism === null ? [] : [nondeterminism]), ...this.#shortfalls()];
   }
 
   /** A run in which the faults kept the application from doing anything has shown nothing. */
   #count(run: RunContext): void {
     const { successes, faults } = run;
-    this.#search.cover(run);
+    this.#runs.rounds.cover(run);
     if (successes === 0) return;
     this.#totals.runs += 1;
     this.#totals.faults += faults.length;
@@ -159,9 +160,11 @@ class ApplicationTest {
 
   #shortfalls(): string[] {
     const { runs, faults } = this.#totals;
-    const { coverage } = this.#search;
+    const { coverage } = this.#runs.rounds;
     if ((coverage ?? 1) < 1) {
-      const advice = this.#search.hasEndedRound ? 'the application is not repeatable' : 'leave out `runs`';
+      const advice = this.#runs.rounds.hasEndedRound
+        ? 'the application is not repeatable'
+        : 'leave out `runs`';
       return [
         `${formatCounted(runs, 'run')} covered only ${Math.floor(100 * (coverage ?? 0))}% of a full round: ${advice}`,
       ];
@@ -187,7 +190,7 @@ class ApplicationTest {
   async #repeat(run: RunContext): Promise<{ shown: RunContext; replay: string | null; advice: string[] }> {
     const { html } = this.#options;
     const page = new FailurePage(run);
-    const { context: again } = await this.#search.execute(
+    const { context: again } = await this.#runs.execute(
       run.plan,
       html === false ? {} : { observe: page.observe },
     );
@@ -201,11 +204,7 @@ class ApplicationTest {
     // The message and the report must show the same ids. Raft was recorded only in the repetition.
     const [shown, shownPage] =
       signatureOf(again) === signatureOf(run) ? [again, page] : [run, new FailurePage(run)];
-    try {
-      if (html !== false) lines.push(`Report: ${shownPage.write(shown, this.#seed, replay, html)}`);
-    } catch (error) {
-      lines.push(`The report could not be written: ${messageOf(error)}`);
-    }
+    if (html !== false) lines.push(shownPage.report(shown, this.#seed, replay, html));
     return { shown, replay, advice: [lines.join('\n')] };
   }
 }

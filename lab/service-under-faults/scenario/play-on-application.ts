@@ -1,18 +1,24 @@
 import { uptime } from 'node:process';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
+import {
+  describeFailure,
+  eventsOf,
+  headlineOf,
+  lineAt,
+} from '../../programs/explanation/describe-failure.ts';
+import type { RunPlan } from '../../programs/planning/plan.ts';
+import type { RunContext } from '../../programs/run-context.ts';
 import type { RecordedRun } from '../../report/page/page.ts';
 import { NotSimulated } from '../../sandbox/application/refusal.ts';
 import { withApplicationSandbox } from '../../sandbox/application/thread-environment.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import { findFailure } from '../../search/search.ts';
 import { originOf, type RunResult } from '../../world/results/run-result.ts';
 import type { PlayOptions } from '../../world/scenario-run.ts';
 import { ApplicationRun, type RunSettings } from '../application-run.ts';
-import { describeFailure, eventsOf, headlineOf, lineAt } from '../explanation/describe-failure.ts';
-import { FailurePage } from '../explanation/failure-page.ts';
+import { ApplicationRuns, signatureOf } from '../application-runs.ts';
+import { FailurePage } from '../failure-page.ts';
 import { type AnyOptions, validate } from '../options.ts';
-import type { RunPlan } from '../plan.ts';
-import type { RunContext } from '../run-context.ts';
-import { Search } from '../search.ts';
 import { APPLICATION_CHECKER, APPLICATION_PROPERTY, type ScenarioFaults } from './scenario-faults.ts';
 import { timelinePlans, withScenario } from './scenario-options.ts';
 
@@ -54,7 +60,7 @@ class ApplicationPlay {
   readonly #scenario: Scenario;
   readonly #seed: number;
   readonly #onOperations: PlayOptions['onOperations'];
-  readonly #search: Search;
+  readonly #runs: ApplicationRuns;
   readonly #settings: RunSettings;
   readonly #beganAt = uptime();
   /** The sums of the runs that have ended, for the progress line. */
@@ -69,7 +75,7 @@ class ApplicationPlay {
     this.#scenario = scenario;
     this.#seed = seed;
     this.#onOperations = onOperations;
-    this.#search = new Search(options, seed);
+    this.#runs = new ApplicationRuns(options, seed);
     this.#settings = {
       isCancelled: ({ nowMs, calls }) => {
         onProgress?.({
@@ -82,26 +88,30 @@ class ApplicationPlay {
   }
 
   async run(): Promise<PlayedApplication> {
-    const search = this.#search;
-    const failed = await search.survey();
+    const { rounds } = this.#runs;
+    const failed = await this.#runs.survey();
     if (failed !== null)
       return this.#reportOther(failed, 'this run had no faults, and came before the timeline');
     const timeline = await this.#playTimeline();
     if (timeline.context.failure !== null) return this.#reportTimeline(timeline, []);
     const kinds = this.#options.faults?.join(', ');
-    const notes = search.findFailingCalls().map(({ message }) => message);
+    const notes = rounds.findFailingCalls().map(({ message }) => message);
     let runs = 0;
-    for (const plan of search.coverage === null ? [] : search.plans()) {
-      const { context } = await this.#execute(plan);
-      if (context.failure !== null)
-        return this.#reportOther(
-          context,
-          `the timeline found nothing; this run is from the full round (${kinds}) after it`,
-        );
-      search.cover(context);
-      runs += 1;
-    }
-    const share = Math.floor(100 * (search.coverage ?? 0));
+    const inRound = await findFailure<RunPlan, ApplicationRun>({
+      draw: () => (rounds.coverage === null ? [] : rounds.plans(this.#options)),
+      run: (plan) => this.#execute(plan),
+      signatureOf: ({ context }) => signatureOf(context),
+      onPassed({ context }) {
+        rounds.cover(context);
+        runs += 1;
+      },
+    });
+    if (inRound !== null)
+      return this.#reportOther(
+        inRound.context,
+        `the timeline found nothing; this run is from the full round (${kinds}) after it`,
+      );
+    const share = Math.floor(100 * (rounds.coverage ?? 0));
     if (runs > 0)
       notes.push(
         `${formatCounted(runs, 'more run')} passed, and covered ${share}% of a full round (${kinds})`,
@@ -112,7 +122,7 @@ class ApplicationPlay {
   /** Returns the run that failed, or else one that is inconclusive, or else the first. */
   async #playTimeline(): Promise<ApplicationRun> {
     let shown: ApplicationRun | undefined;
-    for (const plan of timelinePlans(this.#scenario, this.#seed, this.#search.windows)) {
+    for (const plan of timelinePlans(this.#scenario, this.#seed, this.#runs.rounds.windows)) {
       const run = await this.#execute(plan);
       if (run.context.failure !== null) return run;
       if (shown === undefined || run.scenarioFaults?.subjectRun.violation) shown = run;
@@ -121,7 +131,7 @@ class ApplicationPlay {
   }
 
   async #execute(plan: RunPlan): Promise<ApplicationRun> {
-    const run = await this.#search.execute(plan, this.#settings);
+    const run = await this.#runs.execute(plan, this.#settings);
     if (run.wasCancelled) throw new Error('the run was interrupted');
     this.#done.virtualMs += run.context.nowMs;
     this.#done.operations += run.context.calls.length;
@@ -159,7 +169,7 @@ class ApplicationPlay {
 
   /** The report and `kontiki replay` show a repetition of a failure, so the user must know if that can differ. */
   async #withNondeterminism(result: RunResult, { failure }: RunContext): Promise<RunResult> {
-    const difference = failure === null ? null : await this.#search.findNondeterminism();
+    const difference = failure === null ? null : await this.#runs.findNondeterminism();
     return difference === null ? result : { ...result, notes: [...(result.notes ?? []), difference] };
   }
 

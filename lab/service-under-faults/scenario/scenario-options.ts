@@ -1,11 +1,11 @@
 import { InvalidOptions } from '../../../src/common/errors.ts';
+import { JOB_LEAD_MS, type RunPlan, type Window } from '../../programs/planning/plan.ts';
 import type { Fault, Scenario } from '../../scenario/scenario.ts';
 import { findUnsupported } from '../../world/subjects/limits.ts';
 import type { AnyOptions, ServiceFaultKind } from '../options.ts';
-import { JOB_LEAD_MS, type RunPlan, type Window } from '../plan.ts';
 
-/** The kind of aimed fault that is closest to each kind of step. */
-export const AIMED_KINDS: Readonly<Partial<Record<Fault['kind'], ServiceFaultKind>>> = {
+/** The aimed fault that is closest to each kind of step. */
+const AIMED_KINDS: Readonly<Partial<Record<Fault['kind'], ServiceFaultKind>>> = {
   partition: 'partition',
   network: 'partition',
   crash: 'crash',
@@ -28,7 +28,11 @@ export function withScenario(options: AnyOptions): AnyOptions {
   if (scenario === undefined) return options;
   const problems = findUnsupported(scenario, 'application');
   if (problems.length > 0) throw new InvalidOptions(problems);
-  const kinds = new Set(scenario.timeline.flatMap(({ fault }) => AIMED_KINDS[fault.kind] ?? []));
+  const kinds = new Set(
+    scenario.timeline.flatMap(({ fault }) =>
+      fault.kind === 'crash' && fault.power ? 'power-cut' : (AIMED_KINDS[fault.kind] ?? []),
+    ),
+  );
   return { ...options, instances: scenario.cluster.replicas, faults: options.faults ?? [...kinds] };
 }
 

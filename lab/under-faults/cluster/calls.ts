@@ -1,7 +1,7 @@
 import { remoteCodec } from '../../../src/common/codec/command-codec.ts';
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { failureIn } from '../../../src/definition/writes/entry.ts';
-import { print, printBriefly, printResult } from '../../search/print.ts';
+import { print, printCall, printResult } from '../../search/print.ts';
 import type { ShownCall } from '../../world/results/shown-call.ts';
 import { describeDate } from '../instance/handler-date.ts';
 
@@ -90,23 +90,13 @@ export function hasReceived({ response, isRemote }: Call, { kind, text, value }:
 const SHOWN_LENGTH_MAX = 300;
 const SHOWN_KINDS = { answer: 'ok', refused: 'failed', nothing: 'unknown' } as const;
 
-export function describeCall({
-  kind,
-  value,
-  consistency,
-}: Pick<Call, 'kind' | 'value' | 'consistency'>): string {
-  const options = consistency === undefined ? '' : `, ${printBriefly({ consistency })}`;
-  const first = value === undefined && options === '' ? '' : printBriefly(value);
-  return `${kind === 'command' ? 'propose' : 'read'}(${first}${options})`;
-}
-
 /** @param dateMs - The date that the call's handler has read, if any. */
 export function shownCall(call: Call, isDefined: boolean, dateMs: number | undefined): ShownCall {
   const { caller, calledAtMs: atMs, response, follower, lateMs = 0 } = call;
   const hadFault = lateMs > 0 || call.isAnswerLost === true;
   const shown = {
     caller,
-    text: describeCall(call) + describeDate(dateMs),
+    text: printCall(call) + describeDate(dateMs),
     atMs,
     ...(hadFault && { hadFault }),
   };

@@ -156,8 +156,8 @@ it('a failure lists the consistency of a read, and each subscription with its ev
   const { message } = await run.catch((error) => error);
   expect(message.match(/(?<=client 1: ).*/g)).toEqual([
     "subscribe('left', { after: 0 }) -> a subscription",
-    "propose(hold('Ada')) -> 'welcome, Ada'",
-    "read(guest(), { consistency: 'local' }) -> 'Ada'",
+    "hold('Ada') -> 'welcome, Ada'",
+    "guest() with { consistency: 'local' } -> 'Ada'",
     "the next event of 'left' -> 'Ada'",
     "the next event of 'left' -> did not return",
   ]);

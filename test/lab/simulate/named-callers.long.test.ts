@@ -103,5 +103,5 @@ it('a failure shows the caller and the user of each call', async () => {
     await notes.bind(cluster.client({ name: 'web', allow: ['call:*', 'user:*'] }), { user: 'ann' }).save(1);
     throw new Error('the end');
   });
-  await expect(test).rejects.toThrow("propose(save(1) by the caller 'web' for the user 'ann')");
+  await expect(test).rejects.toThrow("save(1) by the caller 'web' for the user 'ann'");
 });

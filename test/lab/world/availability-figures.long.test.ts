@@ -236,7 +236,6 @@ expect: {new-leader-within: 2s, step-down-within: 2s}
     expect(result.verdict).toBe('passed');
     expect(text).toMatch(/excused outage +[678]\.\d+ s from .*`expect.unavailable-at-most`.*crash: n2/);
     expect(text).not.toContain('outside');
-    expect(text.includes('fails over by timeout')).toBe(name === 'app');
     expect(result.notChecked).toContain('new-leader-within');
   });
 });

@@ -5,7 +5,7 @@ import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
 import { type Call, failureOf, type Invocation, outcomeOf, placeOf } from '../calls.ts';
 import { isBug } from '../errors.ts';
 import type { Sighting } from '../explanation/key-sightings.ts';
-import type { Edge } from '../plan.ts';
+import type { Edge } from '../planning/plan.ts';
 import type { RunContext } from '../run-context.ts';
 import type { Tracer } from './traced-service.ts';
 

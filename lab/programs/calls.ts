@@ -1,8 +1,11 @@
+import { LEASE_CALL } from '../../src/definition/leases/protocol.ts';
+import { addressIn } from '../../src/definition/queues/protocol.ts';
 import { messageOf } from '../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../src/service/options.ts';
 import { formatCounted } from '../../src/tooling/quantities.ts';
 import { ownLineOf } from '../sandbox/call-site.ts';
+import { printBriefly } from '../search/print.ts';
 import { inspectContent } from '../support/revealed.ts';
 import { classesNamed, classesOfError, classesOfResult, type OutcomeClasses } from './outcome-classes.ts';
 import { mayHaveArrived } from './outside/network-errors.ts';
@@ -87,8 +90,23 @@ export function outcomeOf(call: Call, result: unknown, atMs: number): Call['outc
       atMs,
     };
   const isPlain = result === undefined || shape.startsWith('sql.transaction');
-  const text = isPlain ? 'returned' : `returned ${brief(value ?? rows ?? result)}`;
+  const text = isPlain
+    ? 'returned'
+    : (describeAnswer(call, result) ?? `returned ${brief(value ?? rows ?? result)}`);
   return { ...classify(call, columns === undefined ? result : rows), text, atMs };
+}
+
+/** Describes the answer of a state machine as the caller of `bind` gets it, or returns null for another call. */
+function describeAnswer({ shape, role, handler }: Call, result: unknown): string | null {
+  if (!shape.startsWith('machine.')) return null;
+  if (handler === undefined || !Array.isArray(result)) return `returned ${printBriefly(result)}`;
+  if (role === 'read')
+    return result[0] === 0
+      ? `threw CommandRefused: ${brief(result[1])}`
+      : `returned ${printBriefly(result[1])}`;
+  if (handler === LEASE_CALL) return 'returned';
+  if (addressIn(handler) !== null) return `returned ${formatCounted(result[2].length, 'task')}`;
+  return `returned ${printBriefly(result)}`;
 }
 
 function classify(

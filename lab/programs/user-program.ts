@@ -14,11 +14,12 @@ import {
 import type { ServiceMachine } from '../world/simulated/service/service-process.ts';
 import { SqlFiles } from '../world/simulated/service/sql-files.ts';
 import { GRACE_PERIOD_MS } from '../world/subjects/service-world.ts';
+import { type AnyRelease, type Application, isPath } from './application.ts';
 import { isBug, isCausedByFault } from './errors.ts';
 import { lacksTimer, watchHandlers } from './handler-failures.ts';
-import { type AnyRelease, type Application, isPath } from './options.ts';
 import { OutsideWorld } from './outside/outside-world.ts';
 import type { RunContext } from './run-context.ts';
+import { SimulatedInstance } from './simulated-instance.ts';
 import { CallTracer } from './tracing/call-tracer.ts';
 import { tracedService } from './tracing/traced-service.ts';
 
@@ -28,10 +29,10 @@ const RAFT = { heartbeatIntervalMs: 250 };
 /** A user's application on one machine. This loads its modules, traces its calls, and judges its failures. */
 export class UserProgram implements ServiceProgram<AnyRelease> {
   readonly instance: ServiceInstance<AnyRelease>;
+  /** The instance, as the steps of a timeline act on it. */
+  readonly machine: SimulatedInstance;
   /** Null while the instance is down. */
   tracer: CallTracer | null = null;
-  /** Whether a fault of the disk can explain a failure of the member. */
-  hadDiskFault = false;
   readonly #run: RunContext;
 
   constructor(run: RunContext, id: NodeId, release: AnyRelease) {
@@ -47,7 +48,7 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
       members: run.ids,
       hardware,
       network,
-      wiring: () => run.wiring(),
+      wiring: run.wiring,
       sqlFiles: new SqlFiles(),
       enter: enterThread,
       observe:
@@ -57,6 +58,7 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
     };
     this.#run = run;
     this.instance = new ServiceInstance(machine, release, this);
+    this.machine = new SimulatedInstance(this.instance);
   }
 
   get isReady(): boolean {
@@ -112,7 +114,7 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
       },
       onFailed: (error) => {
         const isStateMachine = Object(Object(error).cause ?? error).name === 'StateMachineFailed';
-        if (this.hadDiskFault && !isStateMachine) this.#exit(boot, error);
+        if (this.machine.hadDiskFault && !isStateMachine) this.#exit(boot, error);
         else run.fail('A member failed', error);
       },
     };
@@ -121,12 +123,13 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
   onEnded(power: boolean): void {
     this.tracer?.onEnded();
     this.tracer = null;
+    this.machine.diedAtMs = this.#run.nowMs;
     this.#run.observe?.({ atMs: this.#run.nowMs, replica: this.instance.id, kind: 'crashed', power }, null);
   }
 
   /** The previous release may lack a new timer, which is retried until the new release leads. */
   #onHandlerFailed(error: Error, module: AnyRelease['module']): void {
-    if (lacksTimer(error) && module !== this.#run.latestModule) return;
+    if (lacksTimer(error) && module !== this.#run.latest.module) return;
     this.#run.fail('A handler of the state machine failed', error.cause ?? error);
   }
 

@@ -1,6 +1,6 @@
 import type { FetchArguments } from '../../sandbox/application/fetch.ts';
+import type { FetchHandler } from '../application.ts';
 import { isBug } from '../errors.ts';
-import type { AnyOptions } from '../options.ts';
 
 /**
  * Builds the request at once, as `fetch` does, and returns the function that passes it to the option `fetch`.
@@ -9,7 +9,7 @@ import type { AnyOptions } from '../options.ts';
  */
 export function prepareRequest(
   [input, init]: FetchArguments,
-  handler: NonNullable<AnyOptions['fetch']>,
+  handler: FetchHandler<unknown>,
   world: unknown,
 ): () => Promise<Response> {
   // The provider does not notice that the caller has given up.

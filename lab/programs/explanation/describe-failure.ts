@@ -2,6 +2,7 @@ import { messageOf } from '../../../src/platform/thrown-value.ts';
 import { formatCount, formatMoment } from '../../../src/tooling/quantities.ts';
 import { NotSimulated } from '../../sandbox/application/refusal.ts';
 import { atLineOf } from '../../sandbox/call-site.ts';
+import type { Injection } from '../../world/results/run-result.ts';
 import { type Call, describeCall, endOf } from '../calls.ts';
 import type { Failure, RunContext } from '../run-context.ts';
 import { describeDeadlock } from './deadlock.ts';
@@ -74,3 +75,13 @@ export function eventsOf({ calls, notes, sightings, failure }: RunContext): Even
 }
 
 export const lineAt = (atMs: number, text: string): string => `${formatMoment(atMs).padStart(10)}  ${text}`;
+
+/** Returns the faults as the timeline of the report shows them. */
+export function injectionsOf({ faults }: RunContext): Injection[] {
+  return faults.map(({ atMs, healedAtMs, planned, sentence, instance }) => ({
+    atMs,
+    healedAtMs,
+    what: planned === null ? sentence : `${planned.name}: ${sentence}`,
+    on: [instance],
+  }));
+}

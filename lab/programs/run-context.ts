@@ -4,26 +4,23 @@ import { messageOf } from '../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../src/service/options.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
-import { SimulatedFailover } from '../features/failover/simulated-failover.ts';
-import { parseScenario } from '../parser/parse.ts';
 import { type FetchArguments, fetchRoutes, providerThreads } from '../sandbox/application/fetch.ts';
 import { type Exports, importAfresh } from '../sandbox/application/fresh-modules.ts';
 import { callbackContext, enterThread } from '../sandbox/application/thread-environment.ts';
 import { RealWork } from '../sandbox/real-work.ts';
-import { idsUpTo } from '../scenario/checks/membership-checks.ts';
+import type { RequestCourse } from '../scenario/feature-specs.ts';
 import { SimulatedClock } from '../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../world/simulated/engine/process.ts';
-import { Simulation } from '../world/simulated/engine/simulation.ts';
-import { SimulatedNetwork } from '../world/simulated/network/network.ts';
+import type { Simulation } from '../world/simulated/engine/simulation.ts';
+import type { SimulatedNetwork } from '../world/simulated/network/network.ts';
 import { SimulatedThread } from '../world/simulated/service/thread.ts';
-import { messageWiring, type Wiring } from '../world/simulated/wiring.ts';
+import type { Wiring } from '../world/simulated/wiring.ts';
+import type { AnyRelease, FetchHandler } from './application.ts';
 import type { Call, Invocation } from './calls.ts';
 import { KeySightings } from './explanation/key-sightings.ts';
 import { WorkNotDone } from './explanation/work-not-done.ts';
-import type { AnyOptions, ServiceFaultKind } from './options.ts';
 import { prepareRequest } from './outside/fetch-handler.ts';
-import type { NetworkCode } from './outside/network-errors.ts';
-import type { Edge, PlannedFault, RunPlan } from './plan.ts';
+import type { Edge, PlannedFault, RunPlan } from './planning/plan.ts';
 
 /** The date at which a simulated clock starts by default. */
 export const EPOCH_MS = Date.UTC(2026, 0, 1);
@@ -34,23 +31,11 @@ export type Observer = (observation: WorldObservation, group: ServiceGroup | nul
 export interface InjectedFault {
   /** Null for the deploy that replaces `previous`, and for a step of a scenario. */
   readonly planned: PlannedFault | null;
-  readonly kind: ServiceFaultKind;
   readonly instance: NodeId;
   readonly call: Call | null;
   readonly sentence: string;
   readonly atMs: number;
   healedAtMs: number | null;
-}
-
-/** The course of a request that a fault has disturbed. */
-export interface Disturbance {
-  /** The extra time until the request takes effect, or null if it never does. */
-  readonly arrivesAfterMs: number | null;
-  /** The code of an error or the HTTP status that the caller gets in place of the answer. */
-  readonly answer?: NetworkCode | number;
-  /** Whether the status and the headers arrive, and only the reading of the body fails. */
-  readonly isInBody?: boolean;
-  readonly answerAfterMs?: number;
 }
 
 export interface Failure {
@@ -67,22 +52,31 @@ const DEFAULT_TIMEOUT_MS = 10_000;
 /** Outlasting a longer lease would make each run slow. */
 const OUTLAST_MS_MAX = 120_000;
 
+/** The parts of a run that the testing function provides. */
+export interface RunParts extends Pick<RunContext, 'plan' | 'network' | 'ids' | 'wiring' | 'observe'> {
+  readonly latest: Omit<AnyRelease, 'app'>;
+  readonly fetch: FetchHandler<unknown> | undefined;
+}
+
 /** The simulation of one run and the record of what has happened in it, which its instances and faults share. */
 export class RunContext {
-  /** The option `module`, which differs from that of an instance that still runs `previous`. */
-  readonly latestModule: AnyOptions['module'];
+  /** The release under test, which differs from that of an instance that still runs `previous`. */
+  readonly latest: Omit<AnyRelease, 'app'>;
   readonly plan: RunPlan;
   readonly simulation: Simulation;
   readonly network: SimulatedNetwork;
+  /** The ids of the members. */
   readonly ids: readonly NodeId[];
+  /** Returns the wiring of a new process. */
+  readonly wiring: () => Wiring;
   readonly observe: Observer | undefined;
   /** Runs the effects of `outside`. No fault affects it. */
   readonly worldThread: SimulatedThread;
   /** Runs the handler of `fetch`. */
   readonly providerThread: SimulatedThread;
-  readonly disturbances = new Map<Call, Disturbance>();
-  /** The time until which each destination refuses requests. */
-  readonly outages = new Map<string | undefined, number>();
+  readonly disturbances = new Map<Call, RequestCourse>();
+  /** Each outage makes its destination refuse requests. */
+  readonly outages = new Set<{ readonly destination: string | undefined }>();
   readonly calls: Call[] = [];
   readonly sightings = new KeySightings();
   readonly notDone = new WorkNotDone();
@@ -99,21 +93,17 @@ export class RunContext {
   isEnding = false;
   /** See `Survey.outlastMs`. */
   outlastMs = 0;
-  /** Null if the members notice a crash only at their election timeout. */
-  readonly #failover: SimulatedFailover | null;
-  readonly #fetch: AnyOptions['fetch'];
+  readonly #fetch: FetchHandler<unknown> | undefined;
   readonly #ordinals = new Map<string, number>();
 
-  constructor(options: AnyOptions, plan: RunPlan, observe?: Observer) {
-    const simulation = new Simulation({ seed: plan.seed });
-    const quality = { latency: { fromUs: 200, toUs: 3000 }, lossPerMille: 0, duplicatePerMille: 0 };
+  constructor({ plan, network, ids, wiring, observe, latest, fetch }: RunParts) {
+    const { simulation } = network;
     const clock = new SimulatedClock({ simulation, name: 'world' });
     this.plan = plan;
     this.simulation = simulation;
-    this.network = new SimulatedNetwork({ simulation, quality, random: simulation.random.stream('network') });
-    const hasEvidence = plan.scenario === undefined && plan.seed % 2 === 1;
-    this.#failover = hasEvidence ? new SimulatedFailover(this.network, parseScenario('duration: 1s')) : null;
-    this.ids = idsUpTo(options.instances ?? 3);
+    this.network = network;
+    this.ids = ids;
+    this.wiring = wiring;
     this.observe = observe;
     this.setDate(clock);
     const threadOf = (name: string): SimulatedThread =>
@@ -121,27 +111,16 @@ export class RunContext {
     this.worldThread = threadOf('world');
     this.providerThread = threadOf('provider');
     this.realWork = RealWork.of(simulation);
-    this.latestModule = options.module;
-    this.#fetch = options.fetch;
+    this.latest = latest;
+    this.#fetch = fetch;
     providerThreads.add(this.providerThread);
     // An effect of `outside` has met its faults already.
     fetchRoutes.set(this.worldThread, (given, stub) => {
       const prepare = this.fetchHandlerFor(given, stub);
       return prepare && this.providerThread.run(prepare());
     });
-    this.outlast(options.coordinator?.ttlMs ?? DEFAULT_TIMEOUT_MS);
-    this.outlast(options.node?.requestTimeoutMs ?? DEFAULT_TIMEOUT_MS);
-  }
-
-  /** Returns the wiring of a new process. In half of the runs, its peers get evidence of its crash. */
-  wiring(): Wiring {
-    const wiring = messageWiring(this.network);
-    const transport: Wiring['transport'] = (process, clock, machine, address) => {
-      const created = wiring.transport(process, clock, machine, address);
-      this.#failover?.watch(created, machine, process);
-      return created;
-    };
-    return { ...wiring, transport };
+    this.outlast(latest.coordinator?.ttlMs ?? DEFAULT_TIMEOUT_MS);
+    this.outlast(latest.node?.requestTimeoutMs ?? DEFAULT_TIMEOUT_MS);
   }
 
   get nowMs(): number {

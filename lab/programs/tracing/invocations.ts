@@ -2,6 +2,7 @@ import { isEnvelope } from '../../../src/definition/envelope.ts';
 import { roleOf } from '../../../src/sqlite/database/protocol/statements.ts';
 import type { FetchArguments } from '../../sandbox/application/fetch.ts';
 import { applicationFrames, captureStack } from '../../sandbox/call-site.ts';
+import { printCall, printedAsCall } from '../../search/print.ts';
 import { brief, type Invocation } from '../calls.ts';
 
 const SHAPE_WORDS = 3;
@@ -29,10 +30,7 @@ export function invocationOf(
   const isKeyed = /^(kv|locks|elections)\./.test(method) && frames !== '';
   const [part] = method.split('.');
   return {
-    text: `${method}(${given
-      .slice(0, method === 'kv.put' ? 2 : 1)
-      .map((one) => brief(one))
-      .join(', ')})`,
+    text: isOfMachine ? printMachineCall(role, given, handler !== undefined) : printArguments(method, given),
     shape,
     site: `${isKeyed ? method : shape} ${frames}`,
     data: [part === 'machine' ? part : `${part} ${name}`],
@@ -41,6 +39,23 @@ export function invocationOf(
     ...(handler !== undefined && { handler }),
     ...(method === 'locks.request' && { lock: name }),
   };
+}
+
+function printMachineCall(
+  role: Invocation['role'],
+  [value, options]: readonly unknown[],
+  isDefined: boolean,
+): string {
+  return printCall({
+    kind: role === 'read' ? 'query' : 'command',
+    value: isDefined ? printedAsCall(value) : value,
+    consistency: Object(options).consistency,
+  });
+}
+
+function printArguments(method: string, given: readonly unknown[]): string {
+  const shown = given.slice(0, method === 'kv.put' ? 2 : 1);
+  return `${method}(${shown.map((one) => brief(one)).join(', ')})`;
 }
 
 function invocationOfSql(method: string, [first, second]: readonly unknown[]): Invocation {

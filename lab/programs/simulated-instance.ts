@@ -1,13 +1,13 @@
-import type { NodeId } from '../../../src/raft/identity.ts';
-import { healAll } from '../../faults/active-fault.ts';
-import { Effects } from '../../faults/effects.ts';
-import type { DiskOperation } from '../../scenario/scenario.ts';
-import type { DurationRange } from '../../scenario/values/duration-range.ts';
-import type { Hardware } from '../../world/simulated/hardware.ts';
-import { rangeUs } from '../../world/simulated/machine.ts';
-import type { ServiceInstance } from '../../world/simulated/service/instance.ts';
-import { type Answer, askNode, type Question } from '../../world/subjects/questions.ts';
-import { GRACE_PERIOD_MS, type SubjectInstance, unsupported } from '../../world/subjects/service-world.ts';
+import type { NodeId } from '../../src/raft/identity.ts';
+import { healAll } from '../faults/active-fault.ts';
+import { Effects } from '../faults/effects.ts';
+import type { DiskOperation } from '../scenario/scenario.ts';
+import type { DurationRange } from '../scenario/values/duration-range.ts';
+import type { Hardware } from '../world/simulated/hardware.ts';
+import { rangeUs } from '../world/simulated/machine.ts';
+import type { ServiceInstance } from '../world/simulated/service/instance.ts';
+import { type Answer, askNode, type Question } from '../world/subjects/questions.ts';
+import { GRACE_PERIOD_MS, type SubjectInstance, unsupported } from '../world/subjects/service-world.ts';
 
 /** Injects the faults of a scenario into one simulated instance of an application. */
 export class SimulatedInstance implements SubjectInstance {
@@ -16,6 +16,8 @@ export class SimulatedInstance implements SubjectInstance {
   readonly slowStateMachine = unsupported;
   readonly failStateMachine = unsupported;
   diedAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether a fault of the disk can explain a failure of the member. */
+  hadDiskFault = false;
   readonly #instance: ServiceInstance;
   readonly #hardware: Hardware;
   #isWanted = true;
@@ -72,10 +74,12 @@ export class SimulatedInstance implements SubjectInstance {
   }
 
   failDisk(operation: DiskOperation, times: number): () => void {
+    this.hadDiskFault = true;
     return this.#hardware.device.failNext(operation, times);
   }
 
   hangDisk(): () => void {
+    this.hadDiskFault = true;
     return this.#hardware.device.stall();
   }
 
@@ -85,6 +89,7 @@ export class SimulatedInstance implements SubjectInstance {
   }
 
   fillDisk(bytesLeft: number): () => void {
+    this.hadDiskFault = true;
     return this.#hardware.device.fill(bytesLeft);
   }
 

@@ -2,17 +2,18 @@ import { STATUS_CODES } from 'node:http';
 import { onAbort } from '../../../src/platform/on-abort.ts';
 import { sleep } from '../../../src/platform/timer.ts';
 import type { FetchRoute } from '../../sandbox/application/fetch.ts';
+import type { RequestCourse } from '../../scenario/feature-specs.ts';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
+import type { ApplicationContext } from '../application.ts';
 import { type Call, isInJobRetry, placeOf } from '../calls.ts';
 import { isBug } from '../errors.ts';
-import type { ApplicationContext } from '../options.ts';
-import type { Disturbance, RunContext } from '../run-context.ts';
+import type { RunContext } from '../run-context.ts';
 import type { CallTracer } from '../tracing/call-tracer.ts';
 import { invocationOf, invocationOfFetch } from '../tracing/invocations.ts';
-import { networkError, withBrokenBody } from './network-errors.ts';
+import { type NetworkCode, networkError, withBrokenBody } from './network-errors.ts';
 
-const UNDISTURBED: Disturbance = { arrivesAfterMs: 0 };
-const REFUSED: Disturbance = { arrivesAfterMs: null, answer: 'ECONNREFUSED' };
+const UNDISTURBED: RequestCourse = { arrivesAfterMs: 0 };
+const REFUSED: RequestCourse = { arrivesAfterMs: null, answer: 'ECONNREFUSED' };
 const LATENCY_MS = { from: 1, to: 20 };
 
 /** Carries the requests of one process, through `outside` or `fetch`, to the systems outside the cluster. */
@@ -58,7 +59,8 @@ export class OutsideWorld {
 
   #send(call: Call, effect: () => unknown, signal?: AbortSignal): Promise<unknown> {
     const run = this.#run;
-    const isDown = run.nowMs < (run.outages.get(call.destination) ?? 0) && !isInJobRetry(call);
+    const isDown =
+      run.outages.values().some(({ destination }) => destination === call.destination) && !isInJobRetry(call);
     const course = run.disturbances.get(call) ?? (isDown ? REFUSED : UNDISTURBED);
     this.#failedAtMs.delete(call.site);
     return new Promise((resolve, reject) => {
@@ -73,7 +75,7 @@ export class OutsideWorld {
   async #exchange(
     call: Call,
     effect: () => unknown,
-    course: Disturbance,
+    course: RequestCourse,
     signal?: AbortSignal,
   ): Promise<unknown> {
     const { arrivesAfterMs, answer, answerAfterMs = 0 } = course;
@@ -85,7 +87,7 @@ export class OutsideWorld {
     await travel(this.#thread, hasBody ? 0 : answerAfterMs);
     if (answer === undefined) return result;
     if (typeof answer === 'number') return errorResponse(answer);
-    const error = networkError(answer, call.destination);
+    const error = networkError(answer as NetworkCode, call.destination);
     if (hasBody)
       return withBrokenBody(response, error, { clock: this.#thread.clock, afterMs: answerAfterMs, signal });
     throw call.role === 'fetch' ? new TypeError('fetch failed', { cause: error }) : error;

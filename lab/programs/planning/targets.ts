@@ -1,0 +1,151 @@
+// The faults that suit each kind of call. A new fault that aims at calls gets its rows here.
+import { type FaultName, faultsOf } from '../../search/vocabulary.ts';
+import type { Call } from '../calls.ts';
+import { groupByOutcome } from '../outcome-classes.ts';
+import type { Edge, Variant } from './plan.ts';
+
+type Injection = readonly [FaultName, Edge, (Variant | undefined)?];
+
+/** One injection at one call site, or at one class of its outcomes. A full round has each target once. */
+export interface Target {
+  readonly site: string;
+  readonly outcome?: string;
+  /** The calls of the survey at which the injection can aim. */
+  readonly calls: readonly Call[];
+  readonly injection: Injection;
+  readonly weight: number;
+}
+
+const REQUEST_FAULTS: readonly FaultName[] = ['outage', 'slow-request', 'error-response'];
+
+/** Whether only a request to the outside can have this kind of fault. */
+export const isRequestFault = (kind: FaultName): boolean => REQUEST_FAULTS.includes(kind);
+
+/** These faults have no targets of their own, which would make a round longer. They take a third of the turns of a similar one. */
+const STAND_INS: Readonly<Partial<Record<FaultName, FaultName>>> = { crash: 'power-cut', disk: 'slow-disk' };
+
+const REQUEST_INJECTIONS: readonly Injection[] = [
+  ['blocked-event-loop', 'before'],
+  // The application may have answered its user already.
+  ['crash', 'before'],
+  ['crash', 'after'],
+  ['lost-answer', 'before'],
+  ['partition', 'after'],
+  ['clock', 'after'],
+  ['outage', 'before'],
+  ['slow-request', 'before', 'after-timeout'],
+];
+
+/**
+ * The injections that expose the typical bugs: a stale holder, work that is half done, and a retry of what has succeeded.
+ * Those around an effect tend to come first, because they find the most.
+ */
+const INJECTIONS: Readonly<Record<Call['role'], readonly Injection[]>> = {
+  read: [
+    ['blocked-event-loop', 'after'],
+    ['partition', 'before'],
+  ],
+  write: [
+    ['pause', 'before'],
+    ['crash', 'before'],
+    ['partition', 'after'],
+    ['crash', 'after'],
+    ['lost-answer', 'before'],
+  ],
+  outside: REQUEST_INJECTIONS,
+  fetch: [
+    ...REQUEST_INJECTIONS,
+    ['lost-answer', 'before', 'reset'],
+    ['error-response', 'before'],
+    ['error-response', 'before', 'after-effect'],
+    ['lost-answer', 'before', 'closed'],
+    ['lost-answer', 'before', 'in-body'],
+    ['outage', 'before', 'no-connection'],
+  ],
+  callback: [
+    ['pause', 'during'],
+    ['crash', 'after'],
+  ],
+};
+/** A full round adds these at each site where the list above lacks them. They find less, so they share runs. */
+const OTHER_INJECTIONS: readonly Injection[] = [
+  ['crash', 'during'],
+  ['pause', 'after'],
+  ['blocked-event-loop', 'after'],
+  ['partition', 'before'],
+  ['disk', 'before'],
+  ['clock', 'before'],
+  ['lost-answer', 'before'],
+  ['deploy', 'during'],
+  ['slow-request', 'before'],
+];
+/** A write with several classes of outcome decides something, and its caller may act on that decision too late. */
+const AFTER_DECISION: Injection = ['pause', 'after'];
+
+/** Returns the faults that may take a turn of `kind`, each as often as it is to be drawn. */
+export function namesFor(kind: FaultName, wanted: readonly FaultName[]): FaultName[] {
+  const possible: readonly FaultName[] = faultsOf('instance');
+  return [kind, kind, STAND_INS[kind] ?? kind].filter(
+    (name) => wanted.includes(name) && possible.includes(name),
+  );
+}
+
+/** Returns the kinds for which a round can have targets. */
+export function kindsFor(wanted: readonly FaultName[]): FaultName[] {
+  const kindOf = (name: FaultName): string =>
+    Object.entries(STAND_INS).find(([, one]) => one === name)?.[0] ?? name;
+  return [...new Set(wanted.map(kindOf) as FaultName[])];
+}
+
+export function suits(kind: FaultName, wanted: readonly FaultName[], { role }: Call): boolean {
+  if (namesFor(kind, wanted).length === 0) return false;
+  return !isRequestFault(kind) || INJECTIONS[role].some(([one]) => one === kind);
+}
+
+/**
+ * Returns the targets of one call site. The typical ones find the most.
+ *
+ * @param calls - The site's calls in the survey, whose window ends at `toMs`.
+ */
+export function targetsAt(
+  calls: readonly Call[],
+  wanted: readonly FaultName[],
+  toMs: number,
+): { readonly typical: Target[]; readonly others: Target[] } {
+  const call = calls[0] as Call;
+  const { site, role } = call;
+  const hasEnded = ({ outcome }: Call): boolean => outcome !== null && outcome.atMs <= toMs;
+  const outcomes = groupByOutcome(calls.filter(hasEnded));
+  const weight = role === 'read' || role === 'callback' ? 1 : 4;
+  const targetsOf = ([kind, edge, variant]: Injection): Target[] => {
+    if (!suits(kind, wanted, call)) return [];
+    if (outcomes.size > 1 && followsOutcome(kind, edge, call))
+      return [...outcomes].map(([outcome, some]) => ({
+        site,
+        weight,
+        outcome,
+        calls: some,
+        injection: [kind, edge, variant],
+      }));
+    // No fault can follow a call that never ends, such as the callback of a lock that is held for good.
+    return [
+      {
+        site,
+        weight,
+        calls,
+        injection: [kind, edge === 'after' && !hasEnded(call) ? 'during' : edge, variant],
+      },
+    ];
+  };
+  const decides = outcomes.size > 1 && role === 'write';
+  const typical = [...INJECTIONS[role], ...(decides ? [AFTER_DECISION] : [])];
+  const others = OTHER_INJECTIONS.filter(
+    ([kind]) => !typical.some(([one, , variant]) => one === kind && !variant),
+  );
+  return { typical: typical.flatMap(targetsOf), others: others.flatMap(targetsOf) };
+}
+
+/** Whether a fault strikes once the outcome is decided. The lost answer of a read hides no effect. */
+function followsOutcome(kind: FaultName, edge: Edge, { role }: Call): boolean {
+  return edge === 'after' || (kind === 'lost-answer' && role !== 'read' && role !== 'callback');
+}
