@@ -47,6 +47,14 @@ const outputs = [
       return node(cwd, 'invoices.test.mjs');
     },
   },
+  {
+    page: 'testing-workers.md',
+    excerpt: /^.*?Faults:.*?\n(?=\n)/s,
+    run(program: string, cwd: string) {
+      writeFileSync(join(cwd, 'agent.test.mjs'), program.replace('failure.cause.', 'failure.'));
+      return node(cwd, 'agent.test.mjs');
+    },
+  },
 ];
 
 it.each(outputs)('$page shows the real output of its simulation', async ({ page, excerpt, run }) => {

@@ -12,7 +12,7 @@ import {
   injectUnmount,
   injectWipe,
 } from './process.ts';
-import { resolveDisjoint, resolveSelector } from './selectors.ts';
+import { resolveDisjoint, resolveSelector, selectableIds } from './selectors.ts';
 import type { World } from './world.ts';
 
 /**
@@ -22,7 +22,9 @@ import type { World } from './world.ts';
 export function resolveTargets(fault: InjectableFault, world: World, random: Random): Targets | null {
   if (fault.kind === 'partition' && fault.shape === 'cut-off' && fault.groups !== undefined) {
     const groups = resolveDisjoint(fault.groups, world, random);
-    return groups && { on: world.machineIds.filter((id) => groups.flat().includes(id)), from: null, groups };
+    return (
+      groups && { on: selectableIds(world).filter((id) => groups.flat().includes(id)), from: null, groups }
+    );
   }
   const on = resolveSelector(fault.on, world, random);
   if (on === null) return null;

@@ -2,9 +2,9 @@ import { expecting, isText } from '../../src/raft/option-validation.ts';
 import { isUrl, type ServiceOptions } from '../../src/service/options.ts';
 import type { Service } from '../../src/service/service.ts';
 
-/** The second argument of an application under `serviceUnderFaults`. */
+/** The second argument of an `app` of `serviceUnderFaults`, and of a worker. */
 export interface ApplicationContext<World> {
-  /** The result of the option `world`. All instances share it, and it survives their crashes. */
+  /** The test's model of all that lies outside the cluster. All processes share it, and it survives their crashes. */
   readonly world: World;
   /**
    * Makes a request to a system outside the cluster, and resolves with the result of `effect`. The request takes time, and
@@ -12,6 +12,11 @@ export interface ApplicationContext<World> {
    * although `effect` has run or will still run.
    */
   readonly outside: <Result>(name: string, effect: () => Result | PromiseLike<Result>) => Promise<Result>;
+  /**
+   * Lets this process answer the calls of `fetch` that workers and instances make to `host`, as a web server would. Each request
+   * goes to a random one of the processes that serve the host. A process stops serving when `signal` aborts, or when it dies.
+   */
+  readonly serve: (host: string, handler: (request: Request) => Response | PromiseLike<Response>) => void;
   /** Aborts when the instance is to shut down, for a deploy or at the end of the run. The application must then return. */
   readonly signal: AbortSignal;
 }

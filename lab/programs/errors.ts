@@ -6,7 +6,7 @@ const CAUSES_MAX = 8;
 
 /** Whether a correct application must expect this error during a fault. An ORM passes such an error on as `cause`. */
 export function isCausedByFault(error: unknown, depth = 0): boolean {
-  const { name, code, reason, cause } = Object(error);
+  const { name, code, reason, details, cause } = Object(error);
   if (
     isTransient(error) ||
     isNetworkCode(code) ||
@@ -16,6 +16,8 @@ export function isCausedByFault(error: unknown, depth = 0): boolean {
   )
     return true;
   if (reason === 'condition-failed' || reason === 'lease-not-found') return true;
+  // A definition refuses the commands of a lease or an attempt that is over.
+  if (name === 'CommandRefused' && /^(lease|task)-lost$/.test(details?.reason)) return true;
   // During a deploy, the leader may still lack a new command.
   if (name === 'CommandFailed' && reason === 'unknown-command') return true;
   return cause !== undefined && depth < CAUSES_MAX && isCausedByFault(cause, depth + 1);

@@ -3,10 +3,12 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import { effective, type FaultHandle, skipped } from '../faults/active-fault.ts';
 import type { World } from '../faults/world.ts';
 import type { ProgramFaultSpec } from '../scenario/feature-specs.ts';
+import { Holds } from '../world/fault-effects/holds.ts';
 import type { Boot } from '../world/simulated/service/instance.ts';
 import type { AnyRelease } from './application.ts';
 import { type Call, groupOf } from './calls.ts';
 import type { RunContext } from './run-context.ts';
+import type { SimulatedInstance } from './simulated-instance.ts';
 import { overlay } from './tracing/overlay.ts';
 import type { UserProgram } from './user-program.ts';
 
@@ -19,18 +21,41 @@ export interface Programs {
 /** The time between two instances of a rolling deploy, in which both releases serve. */
 const DEPLOY_STEP = { fromUs: 1_000_000, toUs: 3_000_000 };
 
-/** Returns a view of a cluster in which a timeline can also inject the faults of the user's programs. */
-export function withPrograms(world: World, programs: Programs): World {
-  const injectFeatureFault: World['injectFeatureFault'] = (fault, targets) =>
-    fault.kind === 'program'
-      ? injectProgramFault(fault, programs.byId.get(targets.on[0] as NodeId) as UserProgram, programs)
-      : world.injectFeatureFault?.(fault, targets);
-  return overlay(world, { injectFeatureFault });
+/**
+ * Returns a view of a cluster in which a timeline can also select the workers, and inject the faults of the user's programs.
+ *
+ * @param programsOf - Returns null as long as the run has no program.
+ */
+export function withPrograms(world: World, programsOf: () => Programs | null): World {
+  const keptDown = new Map<NodeId, Holds>();
+  const workerOf = (id: NodeId): SimulatedInstance | undefined => {
+    const program = programsOf()?.byId.get(id);
+    return program?.victim === 'worker' ? program.machine : undefined;
+  };
+  const members: Partial<World> = {
+    get workerIds() {
+      return programsOf()?.run.workerIds ?? [];
+    },
+    machine: (id) => workerOf(id) ?? world.machine(id),
+    crash: (id, options) => (workerOf(id) ? workerOf(id)?.crash(options.power) : world.crash(id, options)),
+    close: (id) => (workerOf(id) ? workerOf(id)?.close() : world.close(id)),
+    keepDown(id) {
+      const worker = workerOf(id);
+      if (worker === undefined) return world.keepDown(id);
+      return keptDown.getOrInsertComputed(id, () => new Holds(() => worker.start())).take();
+    },
+    injectFeatureFault(fault, targets) {
+      if (fault.kind !== 'program') return world.injectFeatureFault?.(fault, targets);
+      const programs = programsOf() as Programs;
+      return injectProgramFault(fault, programs.byId.get(targets.on[0] as NodeId) as UserProgram, programs);
+    },
+  };
+  return overlay(world, members);
 }
 
 function injectProgramFault(fault: ProgramFaultSpec, program: UserProgram, programs: Programs): FaultHandle {
   const { run } = programs;
-  const { boot, release } = program.instance;
+  const { id, boot, release } = program.instance;
   const call = run.calls[fault.call ?? -1];
   switch (fault.how) {
     case 'restarts':
@@ -46,6 +71,9 @@ function injectProgramFault(fault: ProgramFaultSpec, program: UserProgram, progr
       return boot === null ? skipped('no process was running') : effective(boot.threads.app.holdPaused());
     case 'holds-answers':
       if (boot === null) return skipped('no process was running');
+      // The answers of an instance come from its own member, but those of a worker cross the network.
+      if (program.victim === 'worker')
+        return effective(run.network.cut(run.ids.map((from) => ({ from, to: id }))));
       return effective(
         call?.role === 'write' ? holdAnswersFromCommand(boot, call) : boot.threads.answers.holdPaused(),
       );

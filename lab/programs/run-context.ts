@@ -13,13 +13,14 @@ import { SimulatedClock } from '../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../world/simulated/engine/process.ts';
 import type { Simulation } from '../world/simulated/engine/simulation.ts';
 import type { SimulatedNetwork } from '../world/simulated/network/network.ts';
-import { SimulatedThread } from '../world/simulated/service/thread.ts';
+import { type EnterThread, SimulatedThread } from '../world/simulated/service/thread.ts';
 import type { Wiring } from '../world/simulated/wiring.ts';
 import type { AnyRelease, FetchHandler } from './application.ts';
 import type { Call, Invocation } from './calls.ts';
 import { KeySightings } from './explanation/key-sightings.ts';
 import { WorkNotDone } from './explanation/work-not-done.ts';
 import { prepareRequest } from './outside/fetch-handler.ts';
+import { ServedHosts } from './outside/served-hosts.ts';
 import type { Edge, PlannedFault, RunPlan } from './planning/plan.ts';
 
 /** The date at which a simulated clock starts by default. */
@@ -56,6 +57,10 @@ const OUTLAST_MS_MAX = 120_000;
 export interface RunParts extends Pick<RunContext, 'plan' | 'network' | 'ids' | 'wiring' | 'observe'> {
   readonly latest: Omit<AnyRelease, 'app'>;
   readonly fetch: FetchHandler<unknown> | undefined;
+  /** Whether the members run an `app`. */
+  readonly hasInstances: boolean;
+  /** Reports whether the run has had a fault that `faults` does not list. */
+  readonly hasHadOtherFault?: () => boolean;
 }
 
 /** The simulation of one run and the record of what has happened in it, which its instances and faults share. */
@@ -78,6 +83,10 @@ export class RunContext {
   /** Each outage makes its destination refuse requests. */
   readonly outages = new Set<{ readonly destination: string | undefined }>();
   readonly calls: Call[] = [];
+  /** The timers of workers that have fired. Faults aim at them too, but a failure does not list them. */
+  readonly timers: Call[] = [];
+  readonly workerIds: NodeId[] = [];
+  readonly servedHosts: ServedHosts;
   readonly sightings = new KeySightings();
   readonly notDone = new WorkNotDone();
   readonly faults: InjectedFault[] = [];
@@ -91,14 +100,32 @@ export class RunContext {
   failure: Failure | null = null;
   /** Whether the applications have been asked to return. */
   isEnding = false;
+  /** Counts the callbacks of the user's programs, of the world and of the provider. */
+  steps = 0;
+  /** Whether the code of a program has begun to run. */
+  hasLaunched = false;
   /** See `Survey.outlastMs`. */
   outlastMs = 0;
   readonly #fetch: FetchHandler<unknown> | undefined;
+  readonly #hasInstances: boolean;
+  readonly #hasHadOtherFault: RunParts['hasHadOtherFault'];
   readonly #ordinals = new Map<string, number>();
 
-  constructor({ plan, network, ids, wiring, observe, latest, fetch }: RunParts) {
+  constructor({
+    plan,
+    network,
+    ids,
+    wiring,
+    observe,
+    latest,
+    fetch,
+    hasInstances,
+    hasHadOtherFault,
+  }: RunParts) {
     const { simulation } = network;
     const clock = new SimulatedClock({ simulation, name: 'world' });
+    this.#hasInstances = hasInstances;
+    this.#hasHadOtherFault = hasHadOtherFault;
     this.plan = plan;
     this.simulation = simulation;
     this.network = network;
@@ -107,24 +134,41 @@ export class RunContext {
     this.observe = observe;
     this.setDate(clock);
     const threadOf = (name: string): SimulatedThread =>
-      new SimulatedThread(new SimulatedProcess(simulation, name), 'app', clock, enterThread);
+      new SimulatedThread(new SimulatedProcess(simulation, name), 'app', clock, this.enter);
     this.worldThread = threadOf('world');
     this.providerThread = threadOf('provider');
+    this.servedHosts = new ServedHosts(network, (error) => this.fail('A handler of `serve` threw', error));
     this.realWork = RealWork.of(simulation);
     this.latest = latest;
     this.#fetch = fetch;
     providerThreads.add(this.providerThread);
     // An effect of `outside` has met its faults already.
     fetchRoutes.set(this.worldThread, (given, stub) => {
-      const prepare = this.fetchHandlerFor(given, stub);
+      const prepare = this.fetchHandlerFor(given, stub, this.world);
       return prepare && this.providerThread.run(prepare());
     });
     this.outlast(latest.coordinator?.ttlMs ?? DEFAULT_TIMEOUT_MS);
     this.outlast(latest.node?.requestTimeoutMs ?? DEFAULT_TIMEOUT_MS);
   }
 
+  /** Runs a callback of a simulated thread in the sandbox. */
+  readonly enter: EnterThread = (thread, callback) => {
+    // The thread of a member runs none of the code that `always` can observe.
+    if (thread.name.endsWith(' app')) this.steps += 1;
+    enterThread(thread, callback);
+  };
+
+  /** The ids of all processes that can make calls. */
+  get callerIds(): NodeId[] {
+    return [...this.ids.filter(() => this.#hasInstances), ...this.workerIds];
+  }
+
   get nowMs(): number {
     return this.simulation.nowUs / 1000;
+  }
+
+  get hasHadFault(): boolean {
+    return this.faults.length > 0 || this.#hasHadOtherFault?.() === true;
   }
 
   get successes(): number {
@@ -133,7 +177,7 @@ export class RunContext {
 
   /** Sets a new clock to the run's date. */
   setDate(clock: SimulatedClock): void {
-    clock.jumpWall((this.plan.window.epochMs - EPOCH_MS) * 1000);
+    clock.jumpWall(Math.round((this.plan.window.epochMs - EPOCH_MS) * 1000) + this.simulation.nowUs);
   }
 
   outlast(ms: number): void {
@@ -141,18 +185,34 @@ export class RunContext {
   }
 
   addCall(instance: NodeId, invocation: Invocation): Call {
-    const ordinal = this.#ordinals.get(invocation.site) ?? 0;
-    this.#ordinals.set(invocation.site, ordinal + 1);
+    const victim = this.workerIds.includes(instance) ? 'worker' : 'instance';
+    // A worker and an instance can share their code, but have different faults.
+    const site = victim === 'worker' ? `worker ${invocation.site}` : invocation.site;
+    const ordinal = this.#ordinals.get(site) ?? 0;
+    this.#ordinals.set(site, ordinal + 1);
     const parent = callbackContext.getStore() as Call | undefined;
-    const call = { ...invocation, parent, instance, ordinal, atMs: this.nowMs, outcome: null };
-    this.calls.push(call);
+    const call: Call = {
+      ...invocation,
+      site,
+      victim,
+      parent,
+      instance,
+      ordinal,
+      atMs: this.nowMs,
+      outcome: null,
+    };
+    (invocation.role === 'timer' ? this.timers : this.calls).push(call);
     return call;
   }
 
   /** Returns a function that builds the request and returns its effect, or null if there is neither a handler nor a stub. */
-  fetchHandlerFor(given: FetchArguments, stub: (() => unknown) | null): (() => () => unknown) | null {
+  fetchHandlerFor(
+    given: FetchArguments,
+    stub: (() => unknown) | null,
+    world: unknown,
+  ): (() => () => unknown) | null {
     const handler = this.#fetch;
-    return handler === undefined ? stub && (() => stub) : () => prepareRequest(given, handler, this.world);
+    return handler === undefined ? stub && (() => stub) : () => prepareRequest(given, handler, world);
   }
 
   /** Ends the run. Only the first failure is kept. */

@@ -37,6 +37,11 @@ export class SimulatedInstance implements SubjectInstance {
     this.#instance.start();
   }
 
+  /** Makes the first start, unless a fault has come before it. The end of that fault starts the process then. */
+  startUnlessKeptDown(): void {
+    if (this.#isWanted) this.start();
+  }
+
   crash(power: boolean): void {
     this.#instance.kill(power);
     this.close();

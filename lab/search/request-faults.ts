@@ -1,4 +1,4 @@
-// The ways in which a request to a system outside the cluster can go wrong.
+// The ways in which one request can go wrong. All but the last two are those of a request to a system outside the cluster.
 import type { RequestCourse } from '../scenario/feature-specs.ts';
 import { pick, type SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { formatLength } from './print.ts';
@@ -17,6 +17,9 @@ interface Disturbed {
 const TIMEOUT = { answer: 'ETIMEDOUT', answerAfterMs: 5000 } as const;
 /** The default of undici. Its 300 s for the headers and the body would make a run too long, so those last as other faults do. */
 const CONNECT_TIMEOUT_MS = 10_000;
+
+/** A late answer stays within the default timeout of a call. */
+const LATE = { fromMs: 1000, toMs: 5000 };
 
 const lostConnection = (answer: string) => (): Disturbed => ({
   course: { arrivesAfterMs: 0, answer },
@@ -65,6 +68,17 @@ const variants = {
     },
     describe: (id, place) => `${id} lost the answer to ${place}`,
   }),
+  'unknown-outcome': () => ({
+    course: { arrivesAfterMs: 0, answer: 'OutcomeUnknown' },
+    describe: (id, place) => `${id} lost the answer to ${place}`,
+  }),
+  late({ random }) {
+    const answerAfterMs = random.integer(LATE.fromMs, LATE.toMs);
+    return {
+      course: { arrivesAfterMs: 0, answerAfterMs },
+      describe: (id, place) => `the answer to ${place} reached ${id} ${formatLength(answerAfterMs)} late`,
+    };
+  },
 } satisfies Record<string, (request: Request) => Disturbed>;
 
 export type RequestVariant = keyof typeof variants;

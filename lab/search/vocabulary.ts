@@ -8,6 +8,33 @@ import { courseOf, type RequestVariant } from './request-faults.ts';
 /** The parts of a test that a fault can hit. A `node` runs the user's state machine, and an `instance` a service with its `app`. */
 export type Victim = 'node' | 'instance' | 'worker' | 'script';
 
+const victimsOf = {
+  crash: ['node', 'instance', 'worker'],
+  'power-cut': ['node', 'instance'],
+  close: ['node', 'worker'],
+  pause: ['node', 'instance', 'worker'],
+  'blocked-event-loop': ['instance'],
+  partition: ['node', 'instance', 'worker'],
+  disk: ['node', 'instance'],
+  'slow-disk': ['node', 'instance'],
+  wipe: ['node'],
+  clock: ['node', 'instance', 'worker'],
+  deploy: ['instance'],
+  'lost-answer': ['instance', 'worker', 'script'],
+  'late-answer': ['worker', 'script'],
+  'late-value': ['script'],
+  outage: ['instance', 'worker'],
+  'slow-request': ['instance', 'worker'],
+  'error-response': ['instance', 'worker'],
+} as const satisfies Readonly<Record<string, readonly Victim[]>>;
+
+/** The names of the faults that can hit one of these parts of a test. */
+export type FaultName<Of extends Victim = Victim> = {
+  [Name in keyof typeof victimsOf]: [Extract<(typeof victimsOf)[Name][number], Of>] extends [never]
+    ? never
+    : Name;
+}[keyof typeof victimsOf];
+
 /** The choices that the testing function has made for one fault. */
 export interface Circumstances {
   readonly on: Selector;
@@ -37,136 +64,79 @@ export interface DrawnFault {
   describe(id: string, when: string): string;
 }
 
-interface Entry {
-  readonly hits: readonly Victim[];
-  /** Absent for a fault that a script draws anew for each answer or value. */
-  readonly draw?: (circumstances: Circumstances) => DrawnFault;
-}
-
 /** More writes than any run makes. */
 const ALL_WRITES = 2 ** 30;
 
-const vocabulary = {
-  crash: {
-    hits: ['node', 'instance', 'worker'],
-    draw: ({ on, forMs }) => lasting({ kind: 'crash', on, power: false }, forMs, '% crashed and stayed down'),
+const draws: Readonly<
+  Record<Exclude<FaultName, 'late-value'>, (circumstances: Circumstances) => DrawnFault>
+> = {
+  crash: ({ on, forMs }) => lasting({ kind: 'crash', on, power: false }, forMs, '% crashed and stayed down'),
+  'power-cut': ({ on, forMs }) =>
+    lasting({ kind: 'crash', on, power: true }, forMs, '% lost power and stayed down'),
+  close: ({ on, forMs }) => lasting({ kind: 'close', on }, forMs, '% was shut down and stayed down'),
+  pause: ({ on, forMs }) => lasting({ kind: 'pause', on }, forMs, '% was paused'),
+  'blocked-event-loop': ({ on, forMs }) =>
+    lasting({ kind: 'program', on, how: 'blocks' }, forMs, 'the event loop of % was blocked'),
+  partition({ on, forMs, random }) {
+    const direction = random.chance(250) ? 'incoming' : 'both';
+    const effect = direction === 'both' ? '% was cut off' : '% could send but not receive';
+    return lasting({ kind: 'partition', shape: 'cut-off', on, from: null, direction }, forMs, effect);
   },
-  'power-cut': {
-    hits: ['node', 'instance'],
-    draw: ({ on, forMs }) =>
-      lasting({ kind: 'crash', on, power: true }, forMs, '% lost power and stayed down'),
-  },
-  close: {
-    hits: ['node', 'worker'],
-    draw: ({ on, forMs }) => lasting({ kind: 'close', on }, forMs, '% was shut down and stayed down'),
-  },
-  pause: {
-    hits: ['node', 'instance', 'worker'],
-    draw: ({ on, forMs }) => lasting({ kind: 'pause', on }, forMs, '% was paused'),
-  },
-  'blocked-event-loop': {
-    hits: ['instance'],
-    draw: ({ on, forMs }) =>
-      lasting({ kind: 'program', on, how: 'blocks' }, forMs, 'the event loop of % was blocked'),
-  },
-  partition: {
-    hits: ['node', 'instance', 'worker'],
-    draw({ on, forMs, random }) {
-      const direction = random.chance(250) ? 'incoming' : 'both';
-      const effect = direction === 'both' ? '% was cut off' : '% could send but not receive';
-      return lasting({ kind: 'partition', shape: 'cut-off', on, from: null, direction }, forMs, effect);
-    },
-  },
-  disk: {
-    hits: ['node', 'instance'],
-    draw: ({ on, forMs, random }) =>
-      pick(random, [
-        lasting({ kind: 'disk', on, how: 'hangs' }, forMs, 'the disk of % hung'),
-        lasting({ kind: 'disk', on, how: 'fills', bytesLeft: 0 }, forMs, 'the disk of % was full'),
-        lasting(
-          { kind: 'disk', on, how: 'fails', operation: 'write', times: ALL_WRITES },
-          forMs,
-          'the disk of % refused writes',
-        ),
-      ]),
-  },
-  'slow-disk': {
-    hits: ['node', 'instance'],
-    draw: ({ on, forMs }) =>
+  disk: ({ on, forMs, random }) =>
+    pick(random, [
+      lasting({ kind: 'disk', on, how: 'hangs' }, forMs, 'the disk of % hung'),
+      lasting({ kind: 'disk', on, how: 'fills', bytesLeft: 0 }, forMs, 'the disk of % was full'),
       lasting(
-        { kind: 'disk', on, how: 'slows', latency: { fromMs: 20, toMs: 60 } },
+        { kind: 'disk', on, how: 'fails', operation: 'write', times: ALL_WRITES },
         forMs,
-        'the disk of % was slow',
+        'the disk of % refused writes',
       ),
-  },
-  wipe: {
-    hits: ['node'],
-    draw: ({ on, forMs }) => lasting({ kind: 'wipe', on }, forMs, '% lost its disk and stayed down'),
-  },
-  clock: {
-    hits: ['node', 'instance', 'worker'],
-    draw({ on, forMs, drawShiftMs }) {
-      const dateMs = drawShiftMs();
-      const effect = `the clock of % was set ${formatLength(Math.abs(dateMs))} ${dateMs < 0 ? 'back' : 'ahead'}`;
-      return lasting({ kind: 'clock', on, offsetMs: 0, dateMs, ratePerMille: 1000 }, forMs, effect);
-    },
-  },
-  deploy: {
-    hits: ['instance'],
-    draw: ({ on }) => ({
-      fault: { kind: 'program', on, how: 'restarts' },
-      forMs: null,
-      describe: (id, when) => `a rolling restart began with ${id}${when}`,
-    }),
-  },
-  'lost-answer': {
-    hits: ['instance', 'worker', 'script'],
-    draw: ({ on, forMs, call }) =>
-      lasting(
-        { kind: 'program', on, how: 'holds-answers', call: call?.number },
-        forMs,
-        "the cluster's answers to % were held back",
-      ),
-  },
-  'late-answer': { hits: ['script'] },
-  'late-value': { hits: ['script'] },
-  outage: {
-    hits: ['instance', 'worker'],
-    draw: ({ on, forMs, call }) => ({
-      fault: { kind: 'program', on, how: 'is-refused', call: call?.number },
+    ]),
+  'slow-disk': ({ on, forMs }) =>
+    lasting(
+      { kind: 'disk', on, how: 'slows', latency: { fromMs: 20, toMs: 60 } },
       forMs,
-      describe: (id) => `the provider was down for ${formatLength(forMs)} when ${id} called ${call?.place}`,
-    }),
+      'the disk of % was slow',
+    ),
+  wipe: ({ on, forMs }) => lasting({ kind: 'wipe', on }, forMs, '% lost its disk and stayed down'),
+  clock({ on, forMs, drawShiftMs }) {
+    const dateMs = drawShiftMs();
+    const effect = `the clock of % was set ${formatLength(Math.abs(dateMs))} ${dateMs < 0 ? 'back' : 'ahead'}`;
+    return lasting({ kind: 'clock', on, offsetMs: 0, dateMs, ratePerMille: 1000 }, forMs, effect);
   },
-  'slow-request': {
-    hits: ['instance', 'worker'],
-    draw: (circumstances) => ofRequest('slow', circumstances),
-  },
-  'error-response': {
-    hits: ['instance', 'worker'],
-    draw: (circumstances) => ofRequest('error-status', circumstances),
-  },
-} as const satisfies Readonly<Record<string, Entry>>;
-
-type Vocabulary = typeof vocabulary;
-
-/** The names of the faults that can hit one of these parts of a test. */
-export type FaultName<Of extends Victim = Victim> = {
-  [Name in keyof Vocabulary]: [Extract<Vocabulary[Name]['hits'][number], Of>] extends [never] ? never : Name;
-}[keyof Vocabulary];
+  deploy: ({ on }) => ({
+    fault: { kind: 'program', on, how: 'restarts' },
+    forMs: null,
+    describe: (id, when) => `a rolling restart began with ${id}${when}`,
+  }),
+  'lost-answer': ({ on, forMs, call }) =>
+    lasting(
+      { kind: 'program', on, how: 'holds-answers', call: call?.number },
+      forMs,
+      "the cluster's answers to % were held back",
+    ),
+  'late-answer': (circumstances) => ofRequest('late', circumstances),
+  outage: ({ on, forMs, call }) => ({
+    fault: { kind: 'program', on, how: 'is-refused', call: call?.number },
+    forMs,
+    describe: (id) => `the provider was down for ${formatLength(forMs)} when ${id} called ${call?.place}`,
+  }),
+  'slow-request': (circumstances) => ofRequest('slow', circumstances),
+  'error-response': (circumstances) => ofRequest('error-status', circumstances),
+};
 
 export function faultsOf<Of extends Victim>(...victims: readonly Of[]): FaultName<Of>[] {
-  return Object.entries<Entry>(vocabulary)
-    .filter(([, { hits }]) => victims.some((victim) => hits.includes(victim)))
+  return Object.entries<readonly Victim[]>(victimsOf)
+    .filter(([, hits]) => victims.some((victim) => hits.includes(victim)))
     .map(([name]) => name as FaultName<Of>);
 }
 
 /** A variant takes the place of the name's usual form. */
 export function drawFault(name: FaultName, circumstances: Circumstances): DrawnFault {
   if (circumstances.variant !== undefined) return ofRequest(circumstances.variant, circumstances);
-  const { draw }: Entry = vocabulary[name];
-  if (draw === undefined) throw new RangeError(`the fault ${name} is not a step`);
-  return draw(circumstances);
+  if (name === 'late-value')
+    throw new RangeError('a late value is no step, because it is drawn for each value');
+  return draws[name](circumstances);
 }
 
 /** @param effect - The start of the sentence, in which `%` stands for the id. */

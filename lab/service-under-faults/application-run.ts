@@ -2,9 +2,11 @@ import { InvalidOptions } from '../../src/common/errors.ts';
 import { parseRecord } from '../../src/coordination/jobs/job-record.ts';
 import { scheduleOf } from '../../src/coordination/jobs/schedule.ts';
 import type { Service } from '../../src/service/service.ts';
+import type { WorldObservation } from '../checkers/checker.ts';
 import { AimedFaults } from '../programs/aimed-faults.ts';
 import { placeOf } from '../programs/calls.ts';
 import type { RunPlan } from '../programs/planning/plan.ts';
+import { EVENTUALLY_MS, Properties } from '../programs/properties.ts';
 import type { Observer, RunContext } from '../programs/run-context.ts';
 import type { UserProgram } from '../programs/user-program.ts';
 import { NotSimulated } from '../sandbox/application/refusal.ts';
@@ -36,7 +38,10 @@ export class ApplicationRun {
   wasCancelled = false;
   readonly #options: AnyOptions;
   readonly #settings: RunSettings;
+  readonly #cluster: ServiceCluster;
+  /** The instances, and then the workers. */
   readonly #programs: readonly UserProgram[];
+  readonly #properties: Properties;
   readonly #aimed: AimedFaults;
   #hasEnded = false;
 
@@ -44,12 +49,20 @@ export class ApplicationRun {
     const observe: Observer = (observation, group) => {
       this.scenarioFaults?.observe(observation, group);
       settings.observe?.(observation, group);
+      if (group === 'machine') this.#followMachine(observation);
     };
-    const cluster = new ServiceCluster(options, plan, plan.scenario ? observe : settings.observe);
+    const cluster = new ServiceCluster(
+      options,
+      plan,
+      plan.scenario || options.always || options.eventually ? observe : settings.observe,
+    );
     this.context = cluster.run;
     this.#options = options;
     this.#settings = settings;
-    this.#programs = cluster.instances;
+    this.#cluster = cluster;
+    this.#programs = [...cluster.byId.values()];
+    this.#properties = new Properties(cluster.run);
+    if (options.always) this.#properties.always((state) => options.always?.(state, cluster.run.world));
     this.#aimed = new AimedFaults(cluster, timelineOf(cluster));
     this.scenarioFaults = plan.scenario && new ScenarioFaults(plan.scenario, cluster);
   }
@@ -84,7 +97,10 @@ export class ApplicationRun {
 
   async #simulate(): Promise<void> {
     const run = this.context;
-    const isOver = (): boolean => this.#hasEnded || run.failure !== null;
+    const isOver = (): boolean => {
+      if (run.hasLaunched) this.#properties.check();
+      return this.#hasEnded || run.failure !== null;
+    };
     while (!isOver() && !this.#isCancelled()) {
       await run.simulation.run({
         when: () => isOver() || run.realWork.isBusy,
@@ -103,7 +119,8 @@ export class ApplicationRun {
     const run = this.context;
     const { world, previous, durationMs = DURATION_MS } = this.#options;
     run.world = await run.worldThread.run(() => world?.());
-    for (const { instance } of this.#programs) instance.start();
+    for (const { instance } of this.#cluster.instances) instance.start();
+    if (this.#cluster.workers.length > 0) void this.#startWorkers();
     if (previous !== undefined)
       run.simulation.schedule(durationMs * 250, 'deploy', () => this.#aimed.deploy());
     // A fault during a call can begin just after the window. A short scenario must not end the run before its jobs are due.
@@ -112,9 +129,34 @@ export class ApplicationRun {
       run.simulation.sleep((run.plan.window.toMs + 10) * 1000),
     ]);
     await this.#recover();
+    await this.#awaitEventually();
     await this.#stopApplications();
     await this.#restartClosed();
     if (!this.#isCancelled()) await this.#check();
+  }
+
+  /** The instances serve their hosts by then. A worker that a fault keeps down already starts when that ends. */
+  async #startWorkers(): Promise<void> {
+    const { instances, workers } = this.#cluster;
+    await this.context.until(() => instances.every(({ isReady }) => isReady) || this.context.hasHadFault);
+    for (const { machine } of workers) machine.startUnlessKeptDown();
+  }
+
+  #followMachine(world: WorldObservation): void {
+    if (world.kind !== 'replica') return;
+    const index = world.observation.kind === 'applied' ? world.observation.entry.index : 0;
+    this.#properties.onApplied(index, () => this.#cluster.byId.get(world.replica)?.stateMachine);
+  }
+
+  async #awaitEventually(): Promise<void> {
+    const run = this.context;
+    const { eventually } = this.#options;
+    if (eventually === undefined || run.failure !== null) return;
+    await this.#properties.eventually(
+      (state) => this.#onFirstInstance((service) => eventually(state, run.world, service)),
+      EVENTUALLY_MS,
+      (ms) => run.simulation.sleep(ms * 1000),
+    );
   }
 
   get #patienceMs(): number {
@@ -178,7 +220,7 @@ export class ApplicationRun {
       const call = [...(busy.tracer?.pending ?? [])].at(-1);
       const where = call === undefined ? '' : `, in ${placeOf(call)}`;
       const why = `${busy.instance.id} was still running ${formatLength(this.#patienceMs)} after its \`signal\` was aborted${where}`;
-      run.fail('The application did not return', new Error(why));
+      run.fail(`${busy.victim === 'worker' ? 'A worker' : 'The application'} did not return`, new Error(why));
     }
     // Work in the background, such as a job's handler, gets time to finish. A campaign may wait for ever.
     const isIdle = ({ tracer }: UserProgram): boolean =>
@@ -189,10 +231,11 @@ export class ApplicationRun {
   /** `check` needs a quorum and open clients. An instance that starts now does not run the application. */
   async #restartClosed(): Promise<void> {
     const run = this.context;
-    for (const program of this.#programs)
+    const { instances } = this.#cluster;
+    for (const program of instances)
       if (program.tracer?.hasClosed) void program.deploy(program.instance.release);
     const isOpen = ({ isReady, tracer }: UserProgram): boolean => isReady && !tracer?.hasClosed;
-    if (!(await run.until(() => this.#programs.every(isOpen), this.#patienceMs)))
+    if (!(await run.until(() => instances.every(isOpen), this.#patienceMs)))
       run.fail('The cluster did not recover', new Error('an instance that was closed did not start again'));
   }
 

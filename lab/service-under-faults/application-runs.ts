@@ -2,6 +2,7 @@ import { formatCounted } from '../../src/tooling/quantities.ts';
 import { isPath } from '../programs/application.ts';
 import { type Call, describeCall } from '../programs/calls.ts';
 import { JOB_LEAD_MS, type PlannedFault, type RunPlan, type Window } from '../programs/planning/plan.ts';
+import type { Survey } from '../programs/planning/planner.ts';
 import { Rounds } from '../programs/planning/rounds.ts';
 import { EPOCH_MS, type RunContext } from '../programs/run-context.ts';
 import { lineOf } from '../sandbox/call-site.ts';
@@ -9,7 +10,7 @@ import type { Budget } from '../search/budget.ts';
 import { fewerFaults, shrink } from '../search/search.ts';
 import { inspectContent } from '../support/revealed.ts';
 import { ApplicationRun, type RunSettings } from './application-run.ts';
-import { type AnyOptions, DURATION_MS, faultKinds } from './options.ts';
+import { type AnyOptions, DURATION_MS, faultKinds, workersOf } from './options.ts';
 
 /** A failure with at most this many faults is simple enough to report. */
 const FEW_FAULTS = 2;
@@ -88,7 +89,8 @@ export class ApplicationRuns {
     const { app, module, previous } = this.#options;
     const { context } = new ApplicationRun(this.#options, plan);
     const paths = { app, module, 'previous.app': previous?.app, 'previous.module': previous?.module };
-    for (const [option, path] of Object.entries(paths))
+    const ofWorkers = workersOf(this.#options).map(({ app }, at) => [`worker w${at + 1}`, app] as const);
+    for (const [option, path] of [...Object.entries(paths), ...ofWorkers])
       if (isPath(path)) void context.load(option, path, context.worldThread);
     await context.realWork.drain();
   }
@@ -96,11 +98,14 @@ export class ApplicationRuns {
   #learnFrom(run: RunContext): RunContext | null {
     if (run.failure !== null) return run;
     const { faults = faultKinds, previous, instances } = this.#options;
+    const hasWorkers = run.workerIds.length > 0;
     // With a previous release each run has a deploy already, and a single instance has no links.
     const kinds = faults.filter(
-      (kind) => !(kind === 'deploy' && previous) && !(kind === 'partition' && instances === 1),
+      (kind) => !(kind === 'deploy' && previous) && !(kind === 'partition' && instances === 1 && !hasWorkers),
     );
-    this.rounds.learn({ window: run.plan.window, calls: run.calls, outlastMs: run.outlastMs }, kinds);
+    const victims: Survey['victims'] = hasWorkers ? ['instance', 'worker'] : ['instance'];
+    const calls = [...run.calls, ...run.timers];
+    this.rounds.learn({ window: run.plan.window, calls, outlastMs: run.outlastMs, victims }, kinds);
     this.#firstSurveyed ??= run;
     return null;
   }

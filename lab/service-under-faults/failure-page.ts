@@ -33,7 +33,9 @@ export class FailurePage {
 
   recorded(run: RunContext): RecordedRun {
     const recording = this.#recording;
-    recording.operations = run.calls.map((call, id) => operationOf(call, id, run.ids.indexOf(call.instance)));
+    recording.operations = run.calls.map((call, id) =>
+      operationOf(call, id, run.callerIds.indexOf(call.instance)),
+    );
     recording.describeOperation = ({ id }) => describeCall(run.calls[id] as Call);
     recording.application = { markup: () => renderCalls(run), group: this.#group };
     const message = run.failure && headlineOf(run.failure);

@@ -11,16 +11,39 @@ import {
 } from '../../src/raft/option-validation.ts';
 import { serviceOptions } from '../../src/service/options.ts';
 import type { Service } from '../../src/service/service.ts';
-import { type AnyRelease, anApplication, type FetchHandler, type Release } from '../programs/application.ts';
+import {
+  type AnyRelease,
+  anApplication,
+  type FetchHandler,
+  isPath,
+  type Release,
+} from '../programs/application.ts';
+import { namedCallerOf, type SimulatedCredential } from '../programs/credential.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { isReplay, REPLAY_EXPECTED } from '../search/replay-string.ts';
 import { type FaultName, faultsOf } from '../search/vocabulary.ts';
 
-export type ServiceFaultKind = FaultName<'instance'>;
-export const faultKinds = faultsOf('instance');
+export type ServiceFaultKind = FaultName<'instance' | 'worker'>;
+export const faultKinds = faultsOf('instance', 'worker');
 
-/** The options of `serviceUnderFaults`. Only `app` is required. */
-export interface ServiceUnderFaultsOptions<World, Value = unknown> extends Release<World, Value> {
+/** A worker's code, as for `app`, alone or with the name and the grants of its credential. */
+export type WorkerOption<World, Value> =
+  | Release<World, Value>['app']
+  | { readonly app: Release<World, Value>['app']; readonly credential?: SimulatedCredential | undefined };
+
+/** The options of `serviceUnderFaults`. It needs `app`, `workers` or both. */
+export interface ServiceUnderFaultsOptions<World, Value = unknown, State = never>
+  extends Partial<Release<World, Value>> {
+  /** The client processes `w1`, `w2` and so on, each on a machine of its own. They start once the instances are ready. */
+  readonly workers?: readonly WorkerOption<World, Value>[] | undefined;
+  /**
+   * Runs after every step, and fails the run as soon as it throws or returns false. It must be synchronous.
+   *
+   * @param state - The latest committed state of the `machine` of `module`: a definition's tables, or the state machine itself.
+   */
+  always?(state: State, world: World): unknown;
+  /** Must pass within a minute once the faults have ended, while the instances and the workers still run. It may be asynchronous. */
+  eventually?(state: State, world: World, cluster: Service<Value>): unknown;
   /** Creates the model of all that lies outside the cluster, such as a payment provider. It is called for each run. */
   readonly world?: (() => World) | undefined;
   /**
@@ -96,7 +119,12 @@ const release: OptionTable<Partial<AnyRelease>> = {
 
 const table: OptionTable<AnyOptions> = {
   ...release,
-  app: required(anApplication),
+  workers: expecting(
+    'a list of functions, of paths or URLs of modules, or of objects such as { app, credential: { name, allow } }',
+    (workers) => Array.isArray(workers) && workers.every(isWorker),
+  ),
+  always: aFunction,
+  eventually: aFunction,
   world: aFunction,
   fetch: aFunction,
   check: aFunction,
@@ -120,7 +148,26 @@ const table: OptionTable<AnyOptions> = {
   html: expecting('a path or false', (path) => path === false || isText(path)),
 };
 
+const isApp = (app: unknown): boolean => typeof app === 'function' || isPath(app);
+
+function isWorker(worker: unknown): boolean {
+  if (isApp(worker)) return true;
+  const { app, credential, ...others } = Object(worker);
+  return (
+    isApp(app) && Object.keys(others).length === 0 && (credential === undefined || isOptions(credential))
+  );
+}
+
+/** Returns the workers in their long form. */
+export function workersOf({
+  workers = [],
+}: AnyOptions): Extract<WorkerOption<unknown, unknown>, { app: unknown }>[] {
+  return workers.map((worker) => (typeof worker === 'function' || isPath(worker) ? { app: worker } : worker));
+}
+
 /** @throws InvalidOptions */
 export function validate(options: AnyOptions): void {
-  assertOptions(options, table);
+  const hasWorkers = Object(options).workers?.length > 0;
+  assertOptions(options, hasWorkers ? table : { ...table, app: required(anApplication) });
+  for (const { credential } of workersOf(options)) if (credential !== undefined) namedCallerOf(credential);
 }

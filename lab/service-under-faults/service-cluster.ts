@@ -1,6 +1,7 @@
 import type { World } from '../faults/world.ts';
 import { SimulatedFailover } from '../features/failover/simulated-failover.ts';
 import { parseScenario } from '../parser/parse.ts';
+import { namedCallerOf } from '../programs/credential.ts';
 import type { RunPlan } from '../programs/planning/plan.ts';
 import { type Programs, withPrograms } from '../programs/program-world.ts';
 import { type Observer, RunContext } from '../programs/run-context.ts';
@@ -11,8 +12,10 @@ import { Simulation } from '../world/simulated/engine/simulation.ts';
 import { SimulatedNetwork } from '../world/simulated/network/network.ts';
 import { messageWiring, type Wiring } from '../world/simulated/wiring.ts';
 import { ServiceWorld } from '../world/subjects/service-world.ts';
-import type { AnyOptions } from './options.ts';
+import { type AnyOptions, workersOf } from './options.ts';
 
+/** The `app` of a test that has only workers. */
+const IDLE = (): void => {};
 const QUALITY = { latency: { fromUs: 200, toUs: 3000 }, lossPerMille: 0, duplicatePerMille: 0 };
 
 /** The simulated machines of one run of an application. */
@@ -20,6 +23,7 @@ export class ServiceCluster implements Programs {
   readonly run: RunContext;
   readonly byId: ReadonlyMap<string, UserProgram>;
   readonly instances: readonly UserProgram[];
+  readonly workers: readonly UserProgram[];
   /** The members, as the probe of a scenario sees them. */
   readonly members: ServiceWorld;
   /** All that a timeline acts on. */
@@ -35,25 +39,38 @@ export class ServiceCluster implements Programs {
     // In half of the runs without a scenario, the members notice a crash only at their election timeout.
     const scenario = plan.scenario ?? (plan.seed % 2 === 1 ? parseScenario('duration: 1s') : null);
     const failover = scenario && new SimulatedFailover(network, scenario);
+    const latest = { ...options, app: options.app ?? IDLE };
     const run = new RunContext({
       plan,
       network,
       ids: idsUpTo(options.instances ?? 3),
       wiring: () => withFailover(messageWiring(network), failover),
       observe,
-      latest: options,
+      latest,
       fetch: options.fetch,
+      hasInstances: options.app !== undefined,
     });
-    const release = { ...options, ...options.previous, app: options.previous?.app ?? options.app };
+    const release = { ...latest, ...options.previous, app: options.previous?.app ?? latest.app };
     this.run = run;
     this.instances = run.ids.map((id) => new UserProgram(run, id, release));
-    this.byId = new Map(this.instances.map((program) => [program.instance.id, program]));
+    this.workers = workersOf(options).map(
+      ({ app, credential }, at) =>
+        new UserProgram(
+          run,
+          `w${at + 1}`,
+          { ...latest, app },
+          { caller: credential && namedCallerOf(credential), world: () => run.world },
+        ),
+    );
+    this.byId = new Map(
+      [...this.instances, ...this.workers].map((program) => [program.instance.id, program]),
+    );
     this.members = new ServiceWorld(
       new Map(this.instances.map(({ instance, machine }) => [instance.id, machine])),
       linksOf(network, failover === null ? [] : [failover]),
       () => run.nowMs,
     );
-    this.world = withPrograms(this.members, this);
+    this.world = withPrograms(this.members, () => this);
   }
 }
 

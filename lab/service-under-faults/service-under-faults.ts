@@ -1,4 +1,3 @@
-import { formatCounted } from '../../src/tooling/quantities.ts';
 import { describeFailure } from '../programs/explanation/describe-failure.ts';
 import type { RunPlan } from '../programs/planning/plan.ts';
 import type { RunContext } from '../programs/run-context.ts';
@@ -29,12 +28,13 @@ import { timelinePlans, withScenario } from './scenario/scenario-options.ts';
  * docs/guide/testing-an-application.md.
  *
  * @typeParam Value - The type of the values in the key-value store.
+ * @typeParam State - The first argument of `always` and `eventually`. Annotate that parameter to give it a type.
  * @throws ApplicationAtFault with the fewest faults that cause the failure, and the way to repeat it.
  * @throws TestUndecided if `timeMs` is too short for one full round, or if a call never succeeds and `gaps` does not name it.
  * @throws InvalidOptions
  */
-export async function serviceUnderFaults<World = undefined, Value = unknown>(
-  options: ServiceUnderFaultsOptions<World, Value>,
+export async function serviceUnderFaults<World = undefined, Value = unknown, State = never>(
+  options: ServiceUnderFaultsOptions<World, Value, State>,
 ): Promise<ServiceUnderFaultsReport> {
   validate(options as AnyOptions);
   const report = await withProgress('serviceUnderFaults', () =>
@@ -159,16 +159,9 @@ class ApplicationTest {
   }
 
   #shortfalls(): string[] {
-    const { runs, faults } = this.#totals;
-    const { coverage } = this.#runs.rounds;
-    if ((coverage ?? 1) < 1) {
-      const advice = this.#runs.rounds.hasEndedRound
-        ? 'the application is not repeatable'
-        : 'leave out `runs`';
-      return [
-        `${formatCounted(runs, 'run')} covered only ${Math.floor(100 * (coverage ?? 0))}% of a full round: ${advice}`,
-      ];
-    }
+    const { faults } = this.#totals;
+    const ofRound = this.#runs.rounds.shortfalls('the application');
+    if (ofRound.length > 0) return ofRound;
     return faults === 0 && this.#options.faults?.length !== 0 ? ['no fault was injected'] : [];
   }
 

@@ -1,24 +1,8 @@
-import { aCallerName, aGrantList, type CredentialOptions } from '../../src/client/credential.ts';
-import { assertOptions } from '../../src/common/option-checks.ts';
 import { hooks } from '../../src/node/base/state-machine.ts';
 import { pluginOf } from '../../src/node/runtime/plugin.ts';
 import type { NamedCaller } from '../../src/platform/grants.ts';
-import { type OptionTable, required } from '../../src/raft/option-validation.ts';
 import type { Call } from '../under-faults/cluster/calls.ts';
 import type { WitnessedCluster } from '../under-faults/cluster/witnessed-cluster.ts';
-
-export type ScriptedCredential = Pick<CredentialOptions, 'name' | 'allow'>;
-
-const credentialOptions: OptionTable<ScriptedCredential> = {
-  name: required(aCallerName),
-  allow: required(aGrantList),
-};
-
-/** @throws InvalidOptions */
-export function namedCallerOf(credential: ScriptedCredential): NamedCaller {
-  assertOptions(credential, credentialOptions);
-  return { name: credential.name, grants: [...credential.allow], issuedAt: 0, expiresAt: null };
-}
 
 /** Returns a call as a member passes it on, which is the form that the checks must repeat. A forbidden call stays as it is. */
 export function asAdmitted(

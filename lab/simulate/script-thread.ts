@@ -75,7 +75,7 @@ export class ScriptThread {
   readonly #timeMs: number | undefined;
   readonly #beganAt = realNow();
   readonly #environment = new ScriptEnvironment({
-    isAnswered: () => this.#isAnswered,
+    isAnswered: () => this.isAnswered,
     timerClock: () => this.#packageTimers.clockFor(this.#timerClock),
     computer: (work, next) => this.#compute(work, next),
     onClockRead: () => this.throwIfBusy(1),
@@ -278,7 +278,8 @@ export class ScriptThread {
     return this.#simulation.nowUs / 1000;
   }
 
-  get #isAnswered(): boolean {
+  /** Whether the current event has woken the script. */
+  get isAnswered(): boolean {
     return this.#wokenInEvent === this.#simulation.events;
   }
 
@@ -349,8 +350,8 @@ export class ScriptThread {
 
   /** Fails the run if something outside the simulation has woken the script. */
   #checkWoken(): boolean {
-    if (!this.#isAnswered) this.#failOutside();
-    return this.#isAnswered;
+    if (!this.isAnswered) this.#failOutside();
+    return this.isAnswered;
   }
 
   #failOutside(): void {

@@ -9,7 +9,7 @@ interface Expected {
   readonly isRequired?: boolean;
 }
 
-const aFunction = { what: 'a function', isValid: (value: unknown) => typeof value === 'function' };
+export const aFunction = { what: 'a function', isValid: (value: unknown) => typeof value === 'function' };
 export const anArbitrary = {
   what: 'a fast-check arbitrary',
   isValid: (value: unknown) => typeof (value as { generate?: unknown } | null)?.generate === 'function',

@@ -18,6 +18,7 @@ import type {
   TimelineStep,
   TriggerName,
 } from '../scenario/scenario.ts';
+import { selectsWorkers } from '../scenario/values/selectors.ts';
 import type { Injection } from './results/run-result.ts';
 
 /**
@@ -287,7 +288,7 @@ export class Timeline {
           ...(failuresOf(fault) > 0 && { cancelFailures: heal }),
           ineffectivePart,
           whyNoEffect: () => {
-            if (on.length === 0) return 'no replica was selected';
+            if (on.length === 0) return `no ${selectsWorkers(step) ? 'worker' : 'replica'} was selected`;
             const actsOnProcess = needsProcess(fault) || fault.kind === 'clock';
             const hasRun = on.some((id) => world.machine(id).livedSince(atMs));
             return actsOnProcess && !hasRun ? 'no process was running' : whyNoEffect();

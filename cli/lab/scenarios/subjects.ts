@@ -62,7 +62,7 @@ async function applicationWorld(file: string, problems: string[]): Promise<Chose
     time: 'virtual',
     runsUserCode: true,
     options,
-    mismatches: (scenario) => findUnsupported(scenario, 'application'),
+    mismatches: (scenario) => findUnsupported(scenario, 'application', given.workers?.length),
     async runner(scenario, playOptions) {
       const played = await playOnApplication(given, scenario, playOptions);
       const result = ofService(played.result, scenario, options);
@@ -151,9 +151,9 @@ function ofService(result: RunResult, { cluster, network }: Scenario, options: r
 }
 
 const MODULES = {
-  '--app': { key: 'app', shape: '{ app, check, ... }, the options of `serviceUnderFaults`' },
+  '--app': { keys: ['app', 'workers'], shape: '{ app, check, ... }, the options of `serviceUnderFaults`' },
   '--machine': {
-    key: 'stateMachine',
+    keys: ['stateMachine'],
     shape: '{ stateMachine, commands, ... }, the options of `underFaults`',
   },
 };
@@ -163,11 +163,11 @@ async function loadOptions<Options>(
   file: string,
   problems: string[],
 ): Promise<Options | null> {
-  const { key, shape } = MODULES[option];
+  const { keys, shape } = MODULES[option];
   const expected = `expected a module whose default export is ${shape}`;
   try {
     const { default: options } = await import(pathToFileURL(resolve(file)).href);
-    if (options?.[key] !== undefined) return options;
+    if (keys.some((key) => options?.[key] !== undefined)) return options;
     problems.push(`${option} ${file}: ${expected}`);
   } catch (error) {
     const [advice = expected] = typeScriptHint(messageOf(error));

@@ -9,6 +9,7 @@ import { Refusal } from '../../../lab/toxiproxy/refusal.ts';
 import type { ScenarioPlayOptions } from '../../../lab/under-faults/cluster/scenario-play.ts';
 import { whyNotRunnable } from '../../../lab/world/processes/unsupported-features.ts';
 import type { RunResult } from '../../../lab/world/results/run-result.ts';
+import { findMissingWorkers } from '../../../lab/world/subjects/limits.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { RunArguments } from './run-request.ts';
 
@@ -63,7 +64,12 @@ export async function chooseWorld(
     if (toxiproxy !== undefined) problems.push('--toxiproxy: requires --world processes');
     if (replica.length > 0) problems.push('--replica: requires --world processes');
     if (problems.length > problemsBefore) return null;
-    return { runner: simulated, time: 'virtual', options: [], mismatches: () => [] };
+    return {
+      runner: simulated,
+      time: 'virtual',
+      options: [],
+      mismatches: (scenario) => findMissingWorkers(scenario),
+    };
   }
   if (world !== 'processes') {
     problems.push(`--world: found ${JSON.stringify(world)}, expected simulated or processes`);
@@ -96,6 +102,8 @@ export async function chooseWorld(
     options: repeatOptions,
     mismatches: (scenario) => {
       const { name, cluster } = scenario;
+      const ofWorkers = findMissingWorkers(scenario);
+      if (ofWorkers.length > 0) return ofWorkers;
       const obstacle = whyNotRunnable(scenario);
       if (obstacle !== null)
         return [

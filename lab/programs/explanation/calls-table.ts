@@ -11,16 +11,16 @@ import { relatedCalls } from './related-calls.ts';
 const CALLS_MAX = 5000;
 const SIGNS = { ok: '■', failed: '▲', unknown: '✕' };
 
-/** Renders the first part of the report: the calls in a column for each instance, with the faults between them. */
+/** Renders the first part of the report: the calls in a column for each instance and worker, with the faults between them. */
 export function renderCalls(run: RunContext): string {
   const related = relatedCalls(run);
   const included = new Set([...related, ...run.calls.slice(0, CALLS_MAX)]);
   const across = (atMs: number, kind: string, text: string): Row =>
-    row(atMs, kind, [element('td', { colspan: run.ids.length }, escapeHtml(text))]);
+    row(atMs, kind, [element('td', { colspan: run.callerIds.length }, escapeHtml(text))]);
   const events = eventsOf(run).flatMap(({ source: call, atMs, text }) => {
     if (call === null) return across(atMs, 'note', text());
     if (!included.has(call)) return [];
-    const cells = run.ids.map((id) => element('td', {}, id === call.instance ? label(call) : ''));
+    const cells = run.callerIds.map((id) => element('td', {}, id === call.instance ? label(call) : ''));
     return row(atMs, related.has(call) ? 'related' : 'other', cells);
   });
   const faults = run.faults.flatMap(({ atMs, healedAtMs, sentence }, position) => [
@@ -33,7 +33,7 @@ export function renderCalls(run: RunContext): string {
     .describe()
     .slice(0, CALLS_MAX)
     .map(({ atMs, text }) => across(atMs, 'note', text()));
-  const headings = ['ended at', ...run.ids].map((id) => element('th', { scope: 'col' }, id));
+  const headings = ['ended at', ...run.callerIds].map((id) => element('th', { scope: 'col' }, id));
   const rows = [...events, ...faults, ...notDone].sort((a, b) => a.atMs - b.atMs).map(({ html }) => html);
   const deadlock = describeDeadlock(run.calls);
   const share = `${included.size < run.calls.length ? `${formatCount(included.size)} of` : 'all'} ${formatCount(run.calls.length)}`;

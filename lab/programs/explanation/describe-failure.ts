@@ -11,8 +11,9 @@ import { relatedCalls } from './related-calls.ts';
 const NOTES_MAX = 4;
 const NOT_DONE_MAX = 8;
 
-export function headlineOf({ heading, error }: Failure): string {
-  return `${heading}${error instanceof NotSimulated ? '' : atLineOf(error)}: ${messageOf(error).trim()}`;
+/** @param site - The stack whose line is named. */
+export function headlineOf({ heading, error }: Failure, site: unknown = error): string {
+  return `${heading}${error instanceof NotSimulated ? '' : atLineOf(site)}: ${messageOf(error).trim()}`;
 }
 
 /** Returns the paragraphs that describe a failed run: what failed, the faults, and the calls that are related. */

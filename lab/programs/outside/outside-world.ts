@@ -1,7 +1,7 @@
 import { STATUS_CODES } from 'node:http';
 import { onAbort } from '../../../src/platform/on-abort.ts';
 import { sleep } from '../../../src/platform/timer.ts';
-import type { FetchRoute } from '../../sandbox/application/fetch.ts';
+import type { FetchArguments, FetchRoute } from '../../sandbox/application/fetch.ts';
 import type { RequestCourse } from '../../scenario/feature-specs.ts';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
 import type { ApplicationContext } from '../application.ts';
@@ -23,8 +23,10 @@ export class OutsideWorld {
   readonly #run: RunContext;
   readonly #tracer: CallTracer;
   readonly #thread: SimulatedThread;
+  readonly #world: unknown;
 
-  constructor(run: RunContext, tracer: CallTracer, thread: SimulatedThread) {
+  constructor(run: RunContext, tracer: CallTracer, thread: SimulatedThread, world: unknown) {
+    this.#world = world;
     this.#run = run;
     this.#tracer = tracer;
     this.#thread = thread;
@@ -38,15 +40,30 @@ export class OutsideWorld {
     });
 
   readonly fetch: FetchRoute = (given, stub) => {
-    const prepare = this.#run.fetchHandlerFor(given, stub);
+    const invocation = invocationOfFetch(given);
+    const prepare = this.#run.servedHosts.has(invocation.destination)
+      ? () => this.#prepareServed(given)
+      : this.#run.fetchHandlerFor(given, stub, this.#world);
     if (prepare === null) return null;
     const [input, init] = given;
     const signal: AbortSignal | undefined = init?.signal ?? Object(input).signal;
-    return this.#tracer.trace(invocationOfFetch(given), (call) => {
+    return this.#tracer.trace(invocation, (call) => {
       signal?.throwIfAborted();
       return this.#send(call, prepare(), signal);
     });
   };
+
+  /** Builds the request at once, as `fetch` does. The server does not notice that the caller has given up. */
+  #prepareServed([input, init]: FetchArguments): () => Promise<Response> {
+    const run = this.#run;
+    const request = new Request(input, { ...init, signal: null });
+    const caller = { id: this.#tracer.instance, thread: this.#thread };
+    return async () => {
+      const response = await run.servedHosts.answer(request, caller, run.providerThread);
+      if (response.status >= 500 && run.hasHadFault) this.#failedAtMs.set(request.url, run.nowMs);
+      return response;
+    };
+  }
 
   /**
    * Whether an error that has no `cause` may still come from a fault. An application throws its own error for a status such

@@ -4,8 +4,8 @@ import type { FaultName } from '../../search/vocabulary.ts';
 
 export type Edge = 'before' | 'during' | 'after';
 
-/** A particular form of a fault. */
-export type Variant = RequestVariant;
+/** A particular form of a fault of a request, or the direction in which a clock is set. */
+export type Variant = RequestVariant | 'ahead' | 'back';
 
 /** A step of a scenario, before its details are drawn. */
 export interface PlannedFault {
@@ -52,7 +52,7 @@ export interface RunPlan {
 }
 
 /** Whether a fault begins before the outcome at which it aims. It is sure to meet that only as the first fault of a run that repeats the survey. */
-export function needsSurveySeed({ trigger }: PlannedFault): boolean {
+export function needsSurveySeed({ trigger }: Pick<PlannedFault, 'trigger'>): boolean {
   return 'site' in trigger && trigger.outcome !== undefined && trigger.edge !== 'after';
 }
 

@@ -8,7 +8,7 @@
 import type { FaultName } from '../../search/vocabulary.ts';
 import { pick, type SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Call } from '../calls.ts';
-import { type Edge, nameOf, type PlannedFault, type RunPlan, type Window } from './plan.ts';
+import { type Edge, nameOf, needsSurveySeed, type PlannedFault, type RunPlan, type Window } from './plan.ts';
 import { isRequestFault, kindsFor, namesFor, suits, type Target, targetsAt } from './targets.ts';
 
 export interface Survey {
@@ -16,6 +16,10 @@ export interface Survey {
   readonly calls: readonly Call[];
   /** A fault of this length outlasts the application's leases and the timeout of its calls. */
   readonly outlastMs: number;
+  /** The kinds of process that the run has. */
+  readonly victims: readonly Call['victim'][];
+  /** Whether a run takes a target for each part of its window, because it lasts as long as a script does, with or without faults. */
+  readonly isSpread?: boolean;
 }
 
 const OTHERS_PER_RUN = 3;
@@ -29,6 +33,15 @@ const SERIES_SPACING = 2;
 const SERIES_TAIL = 4;
 /** These faults take a lease from an instance, but leave it its memory. */
 const STALLS: readonly FaultName[] = ['pause', 'blocked-event-loop', 'partition'];
+
+/** These faults end a process. */
+const RESTARTS: readonly FaultName[] = ['crash', 'close'];
+/** A spread run looks at this many times as many targets as it has room for, because some calls occur in only one part. */
+const LOOKAHEAD = 2;
+/** A wrong date that comes with a stall lasts this much longer, so that the worker still has it when it continues. */
+const WRONG_DATE_TAIL_MS = 2000;
+
+const needsCall = (kind: FaultName): boolean => isRequestFault(kind) || kind === 'late-answer';
 
 export class Planner {
   readonly #survey: Survey;
@@ -47,7 +60,9 @@ export class Planner {
     const { fromMs, toMs } = survey.window;
     const calls = survey.calls.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs);
     this.#callsBySite = Map.groupBy(calls, ({ site }) => site);
-    this.#kinds = kindsFor(wanted).filter((kind) => !isRequestFault(kind) || this.#sitesFor(kind).length > 0);
+    this.#kinds = kindsFor(wanted).filter((kind) =>
+      needsCall(kind) ? this.#sitesFor(kind).length > 0 : this.#namesAtTime(kind).length > 0,
+    );
     for (const some of this.#callsBySite.values()) {
       const { typical, others } = targetsAt(some, wanted, toMs);
       this.#typical.push(...typical);
@@ -78,9 +93,11 @@ export class Planner {
     const toMs = Math.max(window.toMs, window.fromMs + SERIES_FAULTS * spacingMs);
     const hasSeries =
       this.#typical.length > 0 && toMs + SERIES_TAIL * outlastMs < (window.limitMs ?? Infinity);
-    if (!hasSeries) return { window, faults: this.#pair(run) };
-    if (run % 2 === 0) return { window, faults: this.#pair(run / 2) };
-    return { window: { ...window, toMs }, faults: this.#series((run - 1) / 2, spacingMs) };
+    const random = this.#random.stream(`combined ${run}`);
+    if (!hasSeries || run % 2 === 0)
+      return { window, faults: this.#withWrongDates(random, this.#pair(hasSeries ? run / 2 : run)) };
+    const faults = this.#withWrongDates(random, this.#series((run - 1) / 2, spacingMs));
+    return { window: { ...window, toMs }, faults };
   }
 
   /** Every other series repeats one stall, each in its turn. The others draw from a random subset of the typical injections. */
@@ -123,13 +140,82 @@ export class Planner {
     const round = this.#random.stream(`full round ${Math.floor(step / length)}`);
     const random = this.#random.stream(`step ${step}`);
     const from = step % length;
-    return [...shuffled(round, this.#typical), ...shuffled(round, this.#others)]
-      .slice(from, from + (isMakeUp || from < this.#typical.length ? 1 : OTHERS_PER_RUN))
-      .map((target, id) => {
-        const fault = this.#faultFor(random, target);
-        const { ordinal } = target.calls[0] as Call;
-        return { ...fault, id, ...(isMakeUp && { trigger: { ...fault.trigger, ordinal } }) };
-      });
+    const targets = [...shuffled(round, this.#typical), ...shuffled(round, this.#others)].slice(from);
+    const first = targets[0] as Target;
+    if (isMakeUp) {
+      const fault = this.#faultFor(random, first);
+      return [{ ...fault, id: 0, trigger: { ...fault.trigger, ordinal: (first.calls[0] as Call).ordinal } }];
+    }
+    const together = from < this.#typical.length ? 1 : OTHERS_PER_RUN;
+    const faults = this.#survey.isSpread
+      ? this.#spread(random, targets, together)
+      : targets.slice(0, together).map((target) => this.#faultFor(random, target));
+    return this.#withWrongDates(
+      random,
+      faults.map((fault, id) => ({ ...fault, id })),
+    );
+  }
+
+  /**
+   * Divides the window into parts that each outlast a fault and its consequences, and fills them with the next targets.
+   *
+   * @param together - The number of faults in one part.
+   */
+  #spread(random: SimulatedRandom, targets: readonly Target[], together: number): Omit<PlannedFault, 'id'>[] {
+    const { window, outlastMs } = this.#survey;
+    const lengthMs = SERIES_SPACING * outlastMs;
+    const free = Array.from(
+      { length: Math.max(1, Math.round((window.toMs - window.fromMs) / lengthMs)) },
+      () => together,
+    );
+    const partOf = ({ atMs }: Call): number =>
+      Math.min(free.length - 1, Math.floor((atMs - window.fromMs) / lengthMs));
+    const faults: Omit<PlannedFault, 'id'>[] = [];
+    for (const target of targets.slice(0, LOOKAHEAD * together * free.length)) {
+      const fault = this.#faultFor(random, target);
+      if (needsSurveySeed(fault) && faults.length === 0) return [fault];
+      const parts = [...new Set(target.calls.map(partOf))].filter((part) => Number(free[part]) > 0);
+      if (parts.length === 0 || needsSurveySeed(fault)) continue;
+      // A restart comes early, because it would clear what an earlier fault has left in the worker's memory.
+      const part = (RESTARTS.includes(fault.kind) ? parts[0] : pick(random, parts)) as number;
+      free[part] = Number(free[part]) - 1;
+      const { site, injection, outcome } = target;
+      const calls = target.calls.filter((call) => partOf(call) === 0);
+      const trigger =
+        part === 0
+          ? { ...this.#aim(random, site, injection[1], calls), outcome }
+          : { site, edge: injection[1], outcome, ordinal: 0, fromMs: window.fromMs + part * lengthMs };
+      faults.push({ ...fault, trigger });
+    }
+    return faults;
+  }
+
+  /**
+   * Sets the date back during half of the stalls of workers. A wrong date alone seldom does harm, but with a stall it lets a
+   * worker believe in a lease that has expired.
+   */
+  #withWrongDates(random: SimulatedRandom, faults: readonly PlannedFault[]): PlannedFault[] {
+    const isOfWorker = ({ trigger }: PlannedFault): boolean =>
+      'site' in trigger && this.#callsBySite.get(trigger.site)?.[0]?.victim === 'worker';
+    const companions = faults
+      .filter(
+        (fault) =>
+          this.#wanted.includes('clock') &&
+          STALLS.includes(fault.kind) &&
+          isOfWorker(fault) &&
+          random.chance(500),
+      )
+      .map(
+        ({ trigger, forMs }, at): PlannedFault => ({
+          id: faults.length + at,
+          kind: 'clock',
+          name: 'clock',
+          variant: 'back',
+          trigger,
+          forMs: forMs + WRONG_DATE_TAIL_MS,
+        }),
+      );
+    return [...faults, ...companions];
   }
 
   #faultFor(
@@ -146,8 +232,14 @@ export class Planner {
   }
 
   #nameFor(random: SimulatedRandom, kind: FaultName, site: string): FaultName {
+    const [{ victim }] = this.#callsBySite.get(site) as [Call];
     const position = [...this.#callsBySite.keys()].indexOf(site);
-    return pick(random.stream(`name ${position}`), namesFor(kind, this.#wanted));
+    return pick(random.stream(`name ${position}`), namesFor(kind, this.#wanted, victim));
+  }
+
+  /** Returns the faults that may take a turn of `kind` at a time, and so hit any process. */
+  #namesAtTime(kind: FaultName): FaultName[] {
+    return this.#survey.victims.flatMap((victim) => namesFor(kind, this.#wanted, victim));
   }
 
   #sitesFor(kind: FaultName): string[] {
@@ -160,12 +252,21 @@ export class Planner {
     const { window, outlastMs } = this.#survey;
     const kind = pick(random, this.#kinds);
     const sites = this.#sitesFor(kind);
-    const name = this.#nameFor(random, kind, '');
     const forMs = random.chance(500) ? this.#long(random) : random.integer(1, outlastMs);
-    if (!isRequestFault(kind) && (sites.length === 0 || random.chance(300)))
-      return { kind, name, forMs, trigger: { atMs: random.integer(window.fromMs, window.toMs) } };
+    if (!needsCall(kind) && (sites.length === 0 || random.chance(300))) {
+      const name = pick(random.stream('name'), this.#namesAtTime(kind));
+      return {
+        kind,
+        name,
+        forMs,
+        trigger: { atMs: random.integer(Math.ceil(window.fromMs), Math.ceil(window.toMs)) },
+      };
+    }
     const edge = kind === 'lost-answer' || isRequestFault(kind) ? 'before' : pick(random, EDGES);
-    return { kind, name, forMs, trigger: this.#aim(random, pick(random, sites), edge) };
+    const site = pick(random, sites);
+    const isTimer = this.#callsBySite.get(site)?.[0]?.role === 'timer';
+    const trigger = this.#aim(random, site, kind === 'late-answer' ? 'after' : isTimer ? 'before' : edge);
+    return { kind, name: this.#nameFor(random, kind, site), forMs, trigger };
   }
 
   /** Prefers early calls, because the application makes fewer calls under faults than in the survey. */

@@ -78,7 +78,7 @@ export class Rounds {
   }
 
   /** Call it with each run that has passed, before taking the next plan. */
-  cover({ faults, plan, calls }: RunContext): void {
+  cover({ faults, plan, calls }: Pick<RunContext, 'faults' | 'plan' | 'calls'>): void {
     this.#noteSuccesses(calls);
     if (plan.number > 0 && plan.number < FIRST_OF_ROUNDS) this.#combined += 1;
     for (const { planned } of faults)
@@ -144,6 +144,14 @@ export class Rounds {
     const faults = planner.faultsOfStep(Math.floor(index / 2), isMakeUp);
     const repeatsSurvey = isMakeUp || faults.some(needsSurveySeed);
     return { ...this.#planWith(repeatsSurvey ? 0 : number, planner.window, faults), number };
+  }
+
+  /** Returns a warning if the runs have covered less than a full round. */
+  shortfalls(subject: string): string[] {
+    const { coverage } = this;
+    if (coverage === null || coverage === 1) return [];
+    const advice = this.hasEndedRound ? `${subject} is not repeatable` : 'leave out `runs`';
+    return [`the runs covered only ${Math.floor(100 * coverage)}% of a full round: ${advice}`];
   }
 
   /** @throws TestUndecided if a call has never succeeded, unless `declared` names it. */

@@ -66,6 +66,7 @@ const INJECTIONS: Readonly<Record<Call['role'], readonly Injection[]>> = {
     ['pause', 'during'],
     ['crash', 'after'],
   ],
+  timer: [],
 };
 /** A full round adds these at each site where the list above lacks them. They find less, so they share runs. */
 const OTHER_INJECTIONS: readonly Injection[] = [
@@ -82,9 +83,50 @@ const OTHER_INJECTIONS: readonly Injection[] = [
 /** A write with several classes of outcome decides something, and its caller may act on that decision too late. */
 const AFTER_DECISION: Injection = ['pause', 'after'];
 
+const WORKER_REQUEST_INJECTIONS: readonly Injection[] = [
+  ['pause', 'before'],
+  ['pause', 'after'],
+  ['close', 'during'],
+];
+
+/** A worker is more likely than an instance to keep leases of its own, so it is also stopped between an answer and its use. */
+const WORKER_INJECTIONS: typeof INJECTIONS = {
+  read: [
+    ['pause', 'after'],
+    ['partition', 'before'],
+  ],
+  write: [
+    ['pause', 'before'],
+    ['pause', 'after'],
+    ['crash', 'before'],
+    ['crash', 'after'],
+    ['partition', 'after'],
+    ['lost-answer', 'after', 'unknown-outcome'],
+  ],
+  outside: [...INJECTIONS.outside, ...WORKER_REQUEST_INJECTIONS],
+  fetch: [...INJECTIONS.fetch, ...WORKER_REQUEST_INJECTIONS],
+  callback: INJECTIONS.callback,
+  timer: [
+    ['pause', 'before'],
+    ['crash', 'before'],
+    ['partition', 'before'],
+  ],
+};
+const OTHER_WORKER_INJECTIONS: readonly Injection[] = [
+  ['crash', 'before'],
+  ['close', 'before'],
+  ['partition', 'before'],
+  ['clock', 'before', 'ahead'],
+  ['clock', 'before', 'back'],
+  ['late-answer', 'after'],
+  ['slow-request', 'before'],
+];
+/** These calls leave nothing behind in the client, such as a lease that it renews, so their result can be replaced by an error. */
+const LOSES_ANSWER = /^(machine\.propose|kv\.(put|delete|transaction))\b/;
+
 /** Returns the faults that may take a turn of `kind`, each as often as it is to be drawn. */
-export function namesFor(kind: FaultName, wanted: readonly FaultName[]): FaultName[] {
-  const possible: readonly FaultName[] = faultsOf('instance');
+export function namesFor(kind: FaultName, wanted: readonly FaultName[], victim: Call['victim']): FaultName[] {
+  const possible: readonly FaultName[] = faultsOf(victim);
   return [kind, kind, STAND_INS[kind] ?? kind].filter(
     (name) => wanted.includes(name) && possible.includes(name),
   );
@@ -97,8 +139,10 @@ export function kindsFor(wanted: readonly FaultName[]): FaultName[] {
   return [...new Set(wanted.map(kindOf) as FaultName[])];
 }
 
-export function suits(kind: FaultName, wanted: readonly FaultName[], { role }: Call): boolean {
-  if (namesFor(kind, wanted).length === 0) return false;
+export function suits(kind: FaultName, wanted: readonly FaultName[], { role, victim }: Call): boolean {
+  if (namesFor(kind, wanted, victim).length === 0) return false;
+  if (kind === 'late-answer') return role === 'read' || role === 'write';
+  if (kind === 'lost-answer' && role === 'timer') return false;
   return !isRequestFault(kind) || INJECTIONS[role].some(([one]) => one === kind);
 }
 
@@ -116,7 +160,7 @@ export function targetsAt(
   const { site, role } = call;
   const hasEnded = ({ outcome }: Call): boolean => outcome !== null && outcome.atMs <= toMs;
   const outcomes = groupByOutcome(calls.filter(hasEnded));
-  const weight = role === 'read' || role === 'callback' ? 1 : 4;
+  const weight = role === 'read' || role === 'callback' || role === 'timer' ? 1 : 4;
   const targetsOf = ([kind, edge, variant]: Injection): Target[] => {
     if (!suits(kind, wanted, call)) return [];
     if (outcomes.size > 1 && followsOutcome(kind, edge, call))
@@ -128,21 +172,47 @@ export function targetsAt(
         injection: [kind, edge, variant],
       }));
     // No fault can follow a call that never ends, such as the callback of a lock that is held for good.
-    return [
-      {
-        site,
-        weight,
-        calls,
-        injection: [kind, edge === 'after' && !hasEnded(call) ? 'during' : edge, variant],
-      },
-    ];
+    const isEndless = edge === 'after' && !hasEnded(call);
+    if (isEndless && hitsAnswer(kind, edge)) return [];
+    return [{ site, weight, calls, injection: [kind, isEndless ? 'during' : edge, variant] }];
   };
-  const decides = outcomes.size > 1 && role === 'write';
-  const typical = [...INJECTIONS[role], ...(decides ? [AFTER_DECISION] : [])];
-  const others = OTHER_INJECTIONS.filter(
-    ([kind]) => !typical.some(([one, , variant]) => one === kind && !variant),
-  );
-  return { typical: typical.flatMap(targetsOf), others: others.flatMap(targetsOf) };
+  const isPossible = ({ injection: [kind, edge], calls: [first] }: Target): boolean =>
+    !hitsAnswer(kind, edge) || wasAnswered(first as Call);
+  const [typical, others] = injectionsAt(call, outcomes.size > 1);
+  return {
+    typical: typical.flatMap(targetsOf).filter(isPossible),
+    others: others.flatMap(targetsOf).filter(isPossible),
+  };
+}
+
+function injectionsAt(
+  { role, victim, shape }: Call,
+  hasOutcomes: boolean,
+): [typical: Injection[], others: Injection[]] {
+  const [typical, others] =
+    victim === 'worker'
+      ? [
+          WORKER_INJECTIONS[role].map(
+            (one): Injection =>
+              one[2] === 'unknown-outcome' && !LOSES_ANSWER.test(shape) ? ['lost-answer', 'before'] : one,
+          ),
+          OTHER_WORKER_INJECTIONS,
+        ]
+      : [
+          [...INJECTIONS[role], ...(hasOutcomes && role === 'write' ? [AFTER_DECISION] : [])],
+          OTHER_INJECTIONS,
+        ];
+  return [typical, others.filter(([kind]) => !typical.some(([one, , variant]) => one === kind && !variant))];
+}
+
+/** Whether a fault loses or delays an answer that has reached the client. */
+export function hitsAnswer(kind: FaultName, edge: Edge): boolean {
+  return edge === 'after' && (kind === 'lost-answer' || kind === 'late-answer');
+}
+
+/** A refusal is an answer too, but no other error is. */
+export function wasAnswered({ outcome }: Call): boolean {
+  return outcome?.kind === 'ok' || outcome?.text.startsWith('threw CommandRefused') === true;
 }
 
 /** Whether a fault strikes once the outcome is decided. The lost answer of a read hides no effect. */

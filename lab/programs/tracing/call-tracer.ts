@@ -1,6 +1,9 @@
+import { OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { Schedule } from '../../../src/coordination/jobs/schedule.ts';
+import { sleep } from '../../../src/platform/timer.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { callbackContext } from '../../sandbox/application/thread-environment.ts';
+import type { RequestCourse } from '../../scenario/feature-specs.ts';
 import type { SimulatedThread } from '../../world/simulated/service/thread.ts';
 import { type Call, failureOf, type Invocation, outcomeOf, placeOf } from '../calls.ts';
 import { isBug } from '../errors.ts';
@@ -19,11 +22,11 @@ const ANY_CALL = '';
 
 /** Records the calls of one process, and stops at their edges for the faults that are due. */
 export class CallTracer implements Tracer {
+  readonly instance: NodeId;
   readonly pending = new Set<Call>();
   /** Whether the application has closed its service, or one of the service's clients. */
   hasClosed = false;
   readonly #run: RunContext;
-  readonly #instance: NodeId;
   readonly #thread: SimulatedThread;
   /** Pending while a call waits for its fault. Later calls wait too, so that they do not overtake it. */
   #gate: Promise<void> | null = null;
@@ -32,7 +35,7 @@ export class CallTracer implements Tracer {
 
   constructor(run: RunContext, instance: NodeId, thread: SimulatedThread) {
     this.#run = run;
-    this.#instance = instance;
+    this.instance = instance;
     this.#thread = thread;
   }
 
@@ -43,27 +46,50 @@ export class CallTracer implements Tracer {
     const run = this.#run;
     // This also ends a loop that would never let the simulation reach its next event.
     if (run.failure !== null) return new Promise(() => {});
-    const call = run.addCall(this.#instance, invocation);
+    const call = run.addCall(this.instance, invocation);
     const [position, { events }] = [run.calls.length, run.simulation];
     this.pending.add(call);
     if (this.#stopsAt(call, 'before')) await this.#gate;
     const inject = run.faultAt(call, 'during');
     if (inject !== null) run.simulation.schedule(this.#thread.random.integer(0, DURING_US), 'fault', inject);
+    let settle: () => Result;
     try {
       const result = await (call.role === 'callback'
         ? callbackContext.run(call, perform, call)
         : perform(call));
       call.outcome = outcomeOf(call, result, run.nowMs);
-      return result;
+      settle = () => result;
     } catch (error) {
       call.outcome = failureOf(error, run.nowMs);
       if (isBug(error)) run.fail('The application threw', error);
       if (events === run.simulation.events) this.#countRetry(call, position, error);
-      throw error;
-    } finally {
-      if (this.#stopsAt(call, 'after')) await this.#gate;
-      this.pending.delete(call);
+      settle = () => {
+        throw error;
+      };
     }
+    if (this.#stopsAt(call, 'after')) await this.#gate;
+    this.pending.delete(call);
+    const course = call.destination === undefined ? run.disturbances.get(call) : undefined;
+    if (course !== undefined) await this.#disturbAnswer(call, course);
+    return settle();
+  }
+
+  /** Delays or loses an answer of the cluster. That happens above the client, whose session would hide a loss by retrying. */
+  async #disturbAnswer(call: Call, { answer, answerAfterMs = 0 }: RequestCourse): Promise<void> {
+    const outcome = call.outcome as NonNullable<Call['outcome']>;
+    if (answer === undefined) {
+      await sleep(this.#thread.clock, answerAfterMs);
+      call.outcome = { ...outcome, atMs: this.#run.nowMs };
+      return;
+    }
+    call.outcome = {
+      ...outcome,
+      kind: 'unknown',
+      text: `${outcome.text}, but its caller got OutcomeUnknown`,
+    };
+    throw new OutcomeUnknown('the command was committed, but the simulation lost its answer', {
+      reason: 'timed-out',
+    });
   }
 
   /** Called when the process has ended. */
@@ -82,15 +108,15 @@ export class CallTracer implements Tracer {
   }
 
   onSkip(message: string): void {
-    this.#run.notDone.onSkip(this.#instance, message, this.#run.nowMs);
+    this.#run.notDone.onSkip(this.instance, message, this.#run.nowMs);
   }
 
   onLockAnswer(request: Invocation, isGranted: boolean): void {
-    this.#run.notDone.onLockAnswer(this.#instance, request, isGranted, this.#run.nowMs);
+    this.#run.notDone.onLockAnswer(this.instance, request, isGranted, this.#run.nowMs);
   }
 
   onSighting(sighting: Sighting): void {
-    this.#run.sightings.record(this.#instance, sighting, this.#run.nowMs);
+    this.#run.sightings.record(this.instance, sighting, this.#run.nowMs);
   }
 
   onLease(ttlMs: number): void {

@@ -1,4 +1,5 @@
 import { isEnvelope } from '../../../src/definition/envelope.ts';
+import { LEASE_CALL } from '../../../src/definition/leases/protocol.ts';
 import { roleOf } from '../../../src/sqlite/database/protocol/statements.ts';
 import type { FetchArguments } from '../../sandbox/application/fetch.ts';
 import { applicationFrames, captureStack } from '../../sandbox/call-site.ts';
@@ -32,7 +33,7 @@ export function invocationOf(
   return {
     text: isOfMachine ? printMachineCall(role, given, handler !== undefined) : printArguments(method, given),
     shape,
-    site: `${isKeyed ? method : shape} ${frames}`,
+    site: `${isKeyed ? method : shape} ${handler === LEASE_CALL ? Object(subject)[2][0] : frames}`,
     data: [part === 'machine' ? part : `${part} ${name}`],
     role,
     stack: captureStack(),

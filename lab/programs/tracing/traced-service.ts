@@ -1,6 +1,8 @@
 import type { JobHandler, JobOptions, Jobs, Mirror } from '../../../src/coordination/index.ts';
 import type { Schedule } from '../../../src/coordination/jobs/schedule.ts';
 import { readSchedule } from '../../../src/coordination/jobs/schedule-spelling.ts';
+import type { Envelope } from '../../../src/definition/envelope.ts';
+import { LEASE_CALL, type LeaseCall } from '../../../src/definition/leases/protocol.ts';
 import type { Service } from '../../../src/service/service.ts';
 import { refuse } from '../../sandbox/application/refusal.ts';
 import { currentThread } from '../../sandbox/application/threads.ts';
@@ -98,6 +100,7 @@ function traced<Target extends object>(prefix: string, target: Target, tracer: T
           return tracer.trace(callbackOf(invocation), () => last(lock));
         };
       if (prefix !== 'kv') reportLeases(given, tracer);
+      if (invocation.handler === LEASE_CALL) reportGrant(given[0] as Envelope, tracer);
       const result = await tracer.trace(invocation, () =>
         (Reflect.get(target, name) as Method).apply(target, given),
       );
@@ -121,6 +124,11 @@ function tracedKeys(kv: Service['kv'], tracer: Tracer): Service['kv'] {
 
 function reportLeases(given: readonly unknown[], tracer: Tracer): void {
   for (const { ttlMs } of given.map(Object)) if (Number.isInteger(ttlMs)) tracer.onLease(ttlMs);
+}
+
+function reportGrant([, , input]: Envelope, tracer: Tracer): void {
+  const [action, ttlMs] = input as LeaseCall;
+  if (action === 'grant') tracer.onLease(ttlMs);
 }
 
 function tracedJobs(jobs: Jobs, tracer: Tracer): Jobs {

@@ -1,6 +1,7 @@
 import { InvalidOptions } from '../../../src/common/errors.ts';
 import { JOB_LEAD_MS, type RunPlan, type Window } from '../../programs/planning/plan.ts';
-import type { Fault, Scenario } from '../../scenario/scenario.ts';
+import type { Fault, Scenario, TimelineStep } from '../../scenario/scenario.ts';
+import { selectsWorkers } from '../../scenario/values/selectors.ts';
 import { findUnsupported } from '../../world/subjects/limits.ts';
 import type { AnyOptions, ServiceFaultKind } from '../options.ts';
 
@@ -18,6 +19,13 @@ const AIMED_KINDS: Readonly<Partial<Record<Fault['kind'], ServiceFaultKind>>> = 
   clock: 'clock',
 };
 
+function aimedKindOf(step: TimelineStep): ServiceFaultKind | [] {
+  const { fault } = step;
+  if (fault.kind === 'close' && selectsWorkers(step)) return 'close';
+  const cutsPower = fault.kind === 'crash' && fault.power && !selectsWorkers(step);
+  return cutsPower ? 'power-cut' : (AIMED_KINDS[fault.kind] ?? []);
+}
+
 /**
  * Fills in the options that follow from the `scenario`, if there is one.
  *
@@ -26,13 +34,9 @@ const AIMED_KINDS: Readonly<Partial<Record<Fault['kind'], ServiceFaultKind>>> = 
 export function withScenario(options: AnyOptions): AnyOptions {
   const { scenario } = options;
   if (scenario === undefined) return options;
-  const problems = findUnsupported(scenario, 'application');
+  const problems = findUnsupported(scenario, 'application', options.workers?.length);
   if (problems.length > 0) throw new InvalidOptions(problems);
-  const kinds = new Set(
-    scenario.timeline.flatMap(({ fault }) =>
-      fault.kind === 'crash' && fault.power ? 'power-cut' : (AIMED_KINDS[fault.kind] ?? []),
-    ),
-  );
+  const kinds = new Set(scenario.timeline.flatMap(aimedKindOf));
   return { ...options, instances: scenario.cluster.replicas, faults: options.faults ?? [...kinds] };
 }
 

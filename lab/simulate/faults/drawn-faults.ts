@@ -32,4 +32,7 @@ export class DrawnFaults {
   }
 }
 
-const idOf = (source: Source, number: number): number => number * SOURCES.length + SOURCES.indexOf(source);
+export const sourceOf = (id: number): Source => SOURCES[id % SOURCES.length] as Source;
+
+export const idOf = (source: Source, number: number): number =>
+  number * SOURCES.length + SOURCES.indexOf(source);

@@ -1,6 +1,6 @@
 import { serviceUnderFaults } from 'kontiki/lab';
 import { expect, it } from 'vitest';
-import { faultKinds } from '../../../lab/service-under-faults/options.ts';
+import { faultsOf } from '../../../lab/search/vocabulary.ts';
 import { applications, type Example } from './applications.ts';
 
 // test/campaigns/service-applications.campaign.ts uses more seeds, and also runs the corrected forms.
@@ -14,7 +14,7 @@ it.each(Object.entries<Example>(applications))('the bug is found when %s', async
 });
 
 // The job does not call `fetch`, so it cannot get a status.
-it.each(faultKinds.filter((kind) => kind !== 'error-response'))(
+it.each(faultsOf('instance').filter((kind) => kind !== 'error-response'))(
   'a correct daily job passes under the fault %s',
   async (kind) => {
     const options = applications['a daily job is not idempotent'](true);

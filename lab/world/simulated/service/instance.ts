@@ -12,6 +12,7 @@ export interface Boot {
   /** Null until `start` has resolved. */
   running: Running | null;
   hasReturned: boolean;
+  beforeClose?: LoadedApplication['beforeClose'];
 }
 
 /** A service whose `start` has resolved. */
@@ -27,6 +28,8 @@ export interface LoadedApplication {
   readonly options: SimulatedServiceOptions;
   /** Runs on the application's thread. A shutdown waits for it to return. */
   app(running: Running): unknown;
+  /** Runs on the application's thread in a shutdown, before the service is closed. */
+  beforeClose?(): Promise<unknown>;
   /** Called if the service fails, or does not start. */
   onFailed(error: unknown): void;
 }
@@ -55,6 +58,7 @@ export class ServiceInstance<Release = unknown> {
   #parent: SimulatedProcess | undefined;
   #starts = 0;
   #isWanted = false;
+  #isDisposed = false;
 
   constructor(machine: ServiceMachine, release: Release, program: ServiceProgram<Release>) {
     this.id = machine.id;
@@ -149,6 +153,7 @@ export class ServiceInstance<Release = unknown> {
     this.signalShutdown();
     await until(() => boot.running === null || boot.hasReturned);
     void app.run(async () => {
+      if (boot.beforeClose !== undefined) await boot.beforeClose();
       await boot.running?.service.close();
       await simulation.sleep(0);
       timers = clock.timersOf(app) + clock.timersOf(worker);
@@ -169,13 +174,14 @@ export class ServiceInstance<Release = unknown> {
   /** Releases the instance's real resources. */
   dispose(): void {
     const { boot } = this;
+    this.#isDisposed = true;
     this.boot = null;
     this.sqlFiles.delete();
     boot?.threads.process.kill();
   }
 
   #startIfWanted(): void {
-    if (!this.#isWanted || this.boot !== null || this.#parent?.alive === false) return;
+    if (!this.#isWanted || this.#isDisposed || this.boot !== null || this.#parent?.alive === false) return;
     const { network, hardware } = this.machine;
     const name = `${this.machine.name ?? this.id}#${++this.#starts}`;
     const process =
@@ -195,7 +201,8 @@ export class ServiceInstance<Release = unknown> {
 
   async #launch(boot: Boot): Promise<void> {
     const { threads, shutdown } = boot;
-    const { options, app, onFailed } = await this.#program.load(this.release, boot);
+    const { options, app, beforeClose, onFailed } = await this.#program.load(this.release, boot);
+    boot.beforeClose = beforeClose;
     const run = async (): Promise<void> => {
       const service = (await threads.start(options)).on('error', onFailed);
       boot.running = { service, threads, signal: shutdown.signal };

@@ -2,6 +2,7 @@ import { OutcomeUnknown } from '../../../../src/common/errors.ts';
 import type { RaftHost } from '../../../../src/host/raft-host.ts';
 import { channels, type EventMessage } from '../../../../src/node/base/channels.ts';
 import type { Observation } from '../../../../src/node/base/observation.ts';
+import type { NamedCaller } from '../../../../src/platform/grants.ts';
 import { simulatedHeap } from '../../../../src/platform/heap.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { Member } from '../../../../src/service/member.ts';
@@ -29,6 +30,8 @@ export interface ServiceMachine {
   readonly members: readonly NodeId[];
   /** Makes the instance a client, which uses the links of the machine with this name. */
   readonly clientOn?: NodeId;
+  /** The name and the grants of a client's credential. Default: it has all rights. */
+  readonly caller?: NamedCaller | undefined;
   readonly hardware: Hardware;
   readonly network: SimulatedNetwork;
   /** Default: whole messages on `network`. */
@@ -41,7 +44,7 @@ export interface ServiceMachine {
 /** The options of `start` that do not depend on the machine. */
 export type SimulatedServiceOptions = Pick<
   ServiceOptions,
-  'sql' | 'node' | 'coordinator' | 'storage' | 'logger' | 'onGroupFailure'
+  'sql' | 'node' | 'coordinator' | 'storage' | 'logger' | 'onGroupFailure' | 'waitUntilReady'
 > & {
   readonly module?: MemberModule | undefined;
   /** Turns the memory guard on. */
@@ -56,7 +59,7 @@ export const serviceAddress = (id: NodeId): string => `${id}:7100`;
 /** The chance that a connection of a client instance breaks just before an answer. */
 const CLIENT_BREAKS_PER_MILLE = 10;
 
-const silentLogger = { info() {}, warn() {}, error() {} };
+export const silentLogger = { info() {}, warn() {}, error() {} };
 
 /**
  * The production `Service` and its member in a simulated process. Pause or kill that process to affect the whole instance,
@@ -119,7 +122,7 @@ export class ServiceProcess {
 
   /** Does what `start` of `kontiki/service` does. Call it once, on the application's thread. */
   start<Value>({ module = {}, heapBytes, ...options }: SimulatedServiceOptions): Promise<Service<Value>> {
-    const { id, members, clientOn } = this.#machine;
+    const { id, members, clientOn, caller } = this.#machine;
     const platform: ServicePlatform = {
       clock: this.app.clock,
       random: this.app.random.stream('clients'),
@@ -130,6 +133,7 @@ export class ServiceProcess {
         sharesLinksOf: clientOn ?? id,
         random: this.app.random.stream('connections'),
         breaksPerMille: CLIENT_BREAKS_PER_MILLE,
+        caller,
       }),
       processName: this.process.name,
       dialChild: this.#machine.sqlFiles.dialFrom(this.app),
