@@ -10,8 +10,8 @@ export interface CallTarget {
   subscribe(stream: string, options?: SubscribeOptions): Subscription<unknown>;
 }
 
-/** The methods that make a lease or a task a target for `bind`. They take the options of the target that it came from. */
-export type Calls<Target extends CallTarget> = Pick<Target, 'propose' | 'read' | 'subscribe'>;
+/** The methods that make a lease or a task a target for `bind`. */
+export type FencedCalls = Pick<CallTarget, 'propose' | 'read' | 'subscribe'>;
 
 /** @throws TypeError */
 export function checkTarget(method: string, target: CallTarget): void {

@@ -56,7 +56,8 @@ it('the template has no cast, compiles under `strict` with declarations, and pas
     import { hotel } from './hotel.ts';
     export const rooms = table((room: { id: string }) => room.id);
     export const desk = hotel.bind((await start()).machine());
-    export const latest = desk.latest.watch();`,
+    export const latest = desk.latest.watch();
+    export const lease = await hotel.lease((await start()).machine());`,
   );
   await compile('--declaration');
   // Outside this package, a type that only an internal file exports fails the compilation (TS2742).

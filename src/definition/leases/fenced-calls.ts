@@ -1,4 +1,4 @@
-import type { Calls, CallTarget } from '../call-target.ts';
+import type { CallTarget, FencedCalls } from '../call-target.ts';
 import { type DefinedCall, type Envelope, originOf, withOrigin } from '../envelope.ts';
 import type { Origin } from '../origin.ts';
 
@@ -12,7 +12,7 @@ export function fencedCalls(
   target: CallTarget,
   fence: Pick<Origin, 'lease' | 'task'>,
   refusal: () => Error | null,
-): Calls<CallTarget> {
+): FencedCalls {
   const unlessOver = (call: () => Promise<unknown>): Promise<unknown> => {
     const error = refusal();
     return error === null ? call() : Promise.reject(error);

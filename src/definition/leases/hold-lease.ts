@@ -5,7 +5,7 @@ import { DEFAULT_TTL_MS, LEASE_LIMITS } from '../../common/leases/limits.ts';
 import type { RequestOptions } from '../../common/requests/request.ts';
 import { onAbort } from '../../platform/on-abort.ts';
 import { anInteger, type OptionTable, unchecked, validateOptions } from '../../raft/option-validation.ts';
-import { type Calls, type CallTarget, checkTarget } from '../call-target.ts';
+import { type CallTarget, checkTarget, type FencedCalls } from '../call-target.ts';
 import type { Plan } from '../plan.ts';
 import { CheckedSignal } from './checked-signal.ts';
 import { DefinitionKeeper } from './definition-keeper.ts';
@@ -31,7 +31,7 @@ export async function holdLease(
   plan: Plan,
   target: CallTarget,
   options: LeaseOptions = {},
-): Promise<Lease & Calls<CallTarget>> {
+): Promise<Lease & FencedCalls> {
   checkTarget('lease', target);
   const problems = validateOptions(options, leaseOptions);
   if (plan.replicate === 'commands') problems.push("lease: it needs `replicate: 'writes'`");

@@ -2,7 +2,7 @@ import type { HeldLease } from '../../common/leases/held-lease.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import { Timer } from '../../platform/timer.ts';
-import type { Calls, CallTarget } from '../call-target.ts';
+import type { CallTarget, FencedCalls } from '../call-target.ts';
 import { CheckedSignal } from '../leases/checked-signal.ts';
 import { fencedCalls } from '../leases/fenced-calls.ts';
 import { fenced } from '../leases/protocol.ts';
@@ -23,7 +23,7 @@ export interface Task<Payload = unknown> {
   readonly signal: AbortSignal;
 }
 
-export type TaskHandler = (task: Task & Calls<CallTarget>) => unknown;
+export type TaskHandler = (task: Task & FencedCalls) => unknown;
 
 /** What all attempts of one worker share. */
 export interface AttemptContext {
@@ -81,7 +81,7 @@ export class Attempt {
     this.#checked?.abort(reason);
   }
 
-  #task(): Task & Calls<CallTarget> {
+  #task(): Task & FencedCalls {
     const { id, payload, group, attempts } = this.#row;
     const { target, queue } = this.#context;
     const signal = (): AbortSignal => this.#signal();
