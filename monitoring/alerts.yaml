@@ -128,6 +128,31 @@ groups:
             The leader's log has the stack, and `kontiki status` shows a timer that keeps failing. See
             docs/guide/troubleshooting.md#a-command-or-timer-fails.
 
+      - alert: KontikiTasksDead
+        # Only the leader's state is current. The range bridges an election.
+        expr: >-
+          max by (job, group, queue) (raft_definition_tasks{state="dead"}
+          and ignoring (queue, state) max_over_time(raft_is_leader[1m]) == 1) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The queue {{ $labels.queue }} of group {{ $labels.group }} has {{ $value }} dead tasks.
+          description: >-
+            `kontiki tasks retry QUEUE` shows their errors, and retries them once you confirm. See
+            docs/guide/troubleshooting.md#tasks-are-dead-or-wait.
+
+      - alert: KontikiTasksWaiting
+        expr: >-
+          max by (job, group, queue) (raft_definition_oldest_due_task_seconds
+          and ignoring (queue) max_over_time(raft_is_leader[1m]) == 1) > 600
+        labels:
+          severity: warning
+        annotations:
+          summary: A task of the queue {{ $labels.queue }} of group {{ $labels.group }} has been due for more than 10 minutes.
+          description: >-
+            The queue, or one of its groups, has no workers or too few. See
+            docs/guide/troubleshooting.md#tasks-are-dead-or-wait.
+
       - alert: KontikiReplicasDiverged
         expr: raft_consistency_verdict{verdict="diverged"} == 1
         labels:

@@ -8,7 +8,10 @@ import type { PluginMetrics } from '../metrics/plugin-metrics.ts';
 import { isInstance } from '../platform/thrown-value.ts';
 import type { Index, Position, Term } from '../raft/log/entry.ts';
 import type { Outcome } from './envelope.ts';
+import { LEASE_CALL } from './leases/protocol.ts';
 import type { Plan } from './plan.ts';
+import type { FailedAttempt } from './queues/failed-attempts.ts';
+import { addressIn } from './queues/protocol.ts';
 
 /** A command is `repeated` if the record of its idempotency key has answered it, so that no handler ran. */
 export type CallOutcome = 'ok' | 'refused' | 'failed' | 'repeated';
@@ -23,19 +26,34 @@ export const outcomeOfError = (error: unknown): CallOutcome =>
 
 export const outcomeOfAnswer = ([isAnswer]: Outcome): CallOutcome => (isAnswer === 1 ? 'ok' : 'refused');
 
+/**
+ * Returns the label for the name of a call. The calls of workers have the name of their queue, without the group, which a caller
+ * chooses. The result is the plan's own string, because a decoded one can be a slice that keeps its whole entry in memory.
+ */
+function labelOf(name: unknown, declared: ReadonlyMap<string, unknown>, { queues }: Plan): string {
+  if (name === LEASE_CALL) return LEASE_CALL;
+  const queue = typeof name === 'string' ? addressIn(name)?.queue : undefined;
+  const [names, wanted] = queue === undefined ? [declared, name as string] : [queues, queue];
+  return names.has(wanted) ? (names.keys().find((one) => one === wanted) as string) : UNDECLARED;
+}
+
 /** The counts of the commands, or of the queries. A name has no series before its first call, and then one for each outcome. */
 class Tallies {
   readonly #declared: ReadonlyMap<string, unknown>;
+  readonly #plan: Plan;
   readonly #zeros: Tally;
   readonly #byName = new Map<unknown, Tally>();
 
-  constructor(declared: ReadonlyMap<string, unknown>, zeros: Tally) {
+  constructor(declared: ReadonlyMap<string, unknown>, plan: Plan, zeros: Tally) {
     this.#declared = declared;
+    this.#plan = plan;
     this.#zeros = zeros;
   }
 
   add(name: unknown, outcome: CallOutcome): void {
-    const tally = this.#byName.get(name) ?? this.#tallyOfNew(name);
+    const tally =
+      (this.#declared.has(name as string) ? this.#byName.get(name) : undefined) ??
+      this.#byName.getOrInsertComputed(this.labelOf(name), () => ({ ...this.#zeros }));
     tally[outcome] = (tally[outcome] ?? 0) + 1;
   }
 
@@ -43,12 +61,8 @@ class Tallies {
     return samplesOf(label, 'outcome', this.#byName as Map<string, Tally>);
   }
 
-  #tallyOfNew(name: unknown): Tally {
-    // The key is the plan's own string, because a decoded one can be a slice that keeps its whole entry in memory.
-    const label = this.#declared.has(name as string)
-      ? this.#declared.keys().find((one) => one === name)
-      : UNDECLARED;
-    return this.#byName.getOrInsertComputed(label, () => ({ ...this.#zeros }));
+  labelOf(name: unknown): string {
+    return labelOf(name, this.#declared, this.#plan);
   }
 }
 
@@ -61,10 +75,14 @@ export class CallCounts {
   #countedIndex: Index = 0;
   /** With `replicate: 'writes'`, the commands that have run in `#ledTerm`, and are not applied yet. */
   readonly #evaluated = new Map<Index, readonly [name: string, outcome: CallOutcome]>();
+  /** Every declared queue has its series from the start, so that `increase` sees the first failure. */
+  readonly #attempts: ReadonlyMap<string, { failed: number; dead: number }>;
 
-  constructor({ commands, queries }: Plan) {
-    this.#commands = new Tallies(commands, { ok: 0, refused: 0, failed: 0, repeated: 0 });
-    this.#queries = new Tallies(queries, { ok: 0, refused: 0, failed: 0 });
+  constructor(plan: Plan) {
+    const { commands, queries, queues } = plan;
+    this.#attempts = new Map(queues.keys().map((name) => [name, { failed: 0, dead: 0 }]));
+    this.#commands = new Tallies(commands, plan, { ok: 0, refused: 0, failed: 0, repeated: 0 });
+    this.#queries = new Tallies(queries, plan, { ok: 0, refused: 0, failed: 0 });
   }
 
   /** Called when this replica appends commands. If it leads again before it has applied those of an earlier term, they are not counted. */
@@ -102,8 +120,25 @@ export class CallCounts {
     this.#queries.add(Object(call)[1], outcome);
   }
 
+  /** Called when the leader has run a handler that records the failure. */
+  onAttemptFailed({ queue, isDead }: FailedAttempt): void {
+    const counts = this.#attempts.get(queue);
+    if (counts === undefined) return;
+    counts.failed += 1;
+    if (isDead) counts.dead += 1;
+  }
+
+  /** Returns the name under which metrics and events show a command. */
+  labelOfCommand(name: string): string {
+    return this.#commands.labelOf(name);
+  }
+
   metrics(): Partial<PluginMetrics> {
+    const ofQueues = (kind: 'failed' | 'dead'): MetricSample<'queue'>[] =>
+      [...this.#attempts].map(([queue, counts]) => ({ labels: { queue }, value: counts[kind] }));
     return {
+      raft_definition_task_failures_total: ofQueues('failed'),
+      raft_definition_task_deaths_total: ofQueues('dead'),
       raft_definition_commands_total: this.#commands.samples('command'),
       raft_definition_queries_total: this.#queries.samples('query'),
     };

@@ -221,6 +221,30 @@ export const metricCatalogue = {
     labels: ['query', 'outcome'],
     help: "Number of times this replica ran a definition's query, for a read or a watch.",
   },
+  raft_definition_tasks: {
+    kind: 'gauge',
+    unit: 'count',
+    labels: ['queue', 'state'],
+    help: "Number of a queue's waiting, running or dead tasks in this replica's state. Waiting tasks include those that are not due yet.",
+  },
+  raft_definition_oldest_due_task_seconds: {
+    kind: 'gauge',
+    unit: 'seconds',
+    labels: ['queue'],
+    help: "How long a queue's oldest due task has waited since it became due, or 0 if no task is due.",
+  },
+  raft_definition_task_failures_total: {
+    kind: 'counter',
+    unit: 'count',
+    labels: ['queue'],
+    help: 'Number of attempts at tasks that this replica recorded as failed while it led, because they threw, timed out or lost their worker.',
+  },
+  raft_definition_task_deaths_total: {
+    kind: 'counter',
+    unit: 'count',
+    labels: ['queue'],
+    help: 'Number of tasks that this replica marked as dead while it led.',
+  },
   raft_sql_writes_refused_total: {
     kind: 'counter',
     unit: 'count',

@@ -7,6 +7,10 @@ import type { Metrics } from './catalogue.ts';
 export const pluginMetricDefaults: PluginMetrics = {
   raft_definition_commands_total: [],
   raft_definition_queries_total: [],
+  raft_definition_tasks: [],
+  raft_definition_oldest_due_task_seconds: [],
+  raft_definition_task_failures_total: [],
+  raft_definition_task_deaths_total: [],
   raft_watches: 0,
   raft_watch_bytes: 0,
   raft_watch_runs_total: 0,

@@ -223,7 +223,7 @@ it('every alert on replicas is tested', () => {
     'KontikiCertificateExpiring',
     'KontikiPlainAccepted',
   ];
-  // promtool.long.test.ts tests this one, because `evaluate` lacks its functions.
-  tested.push('KontikiHandlerFailing');
+  // promtool.long.test.ts tests these, because `evaluate` lacks their functions.
+  tested.push('KontikiHandlerFailing', 'KontikiTasksDead', 'KontikiTasksWaiting');
   expect(tested.sort()).toEqual(rules.map(({ alert }) => alert).sort());
 });

@@ -3,6 +3,7 @@ import { Registry, type RegistryContentType } from 'prom-client';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { collectMetrics, type MetricsSource } from '../../src/adapters/prom-client.ts';
+import { queue } from '../../src/index.ts';
 import { CallCounter } from '../../src/service/monitoring/call-counter.ts';
 import { fileStorage } from '../../src/storage/index.ts';
 import { ServedCluster } from '../client/served-cluster.ts';
@@ -107,7 +108,7 @@ beforeAll(async () => {
     cluster.nodes.forEach(capture);
     await cluster.close();
   });
-  const failing = shop({ commands: { bug } });
+  const failing = shop({ tables: { mail: queue() }, commands: { bug } });
   await withCluster(failing, async (cluster) => {
     await restartWithHeaps(cluster, failing);
     eventsOf(cluster, 'handler-failed');

@@ -53,6 +53,30 @@ const cases: Case[] = [
     [1, 9, 61, 74, 84],
     [0, 12, 40, 59, 95],
   ],
+  [
+    'KontikiTasksDead',
+    // The follower `b` lags, and still has a dead task.
+    {
+      'raft_definition_tasks{replica="a",queue="mail",state="dead"}': '0 0 2 2 0',
+      'raft_definition_tasks{replica="a",queue="mail",state="waiting"}': '9x4',
+      'raft_definition_tasks{replica="b",queue="mail",state="dead"}': '1x4',
+      'raft_is_leader{replica="a"}': '1x4',
+      'raft_is_leader{replica="b"}': '0x4',
+    },
+    [2, 3],
+    [1, 4],
+  ],
+  [
+    'KontikiTasksWaiting',
+    {
+      'raft_definition_oldest_due_task_seconds{replica="a",queue="mail"}': '0+60x11 0',
+      'raft_definition_oldest_due_task_seconds{replica="b",queue="mail"}': '9999x12',
+      'raft_is_leader{replica="a"}': '1x12',
+      'raft_is_leader{replica="b"}': '0x12',
+    },
+    [11],
+    [10, 12],
+  ],
   ['KontikiReplicasDiverged', { 'raft_consistency_verdict{verdict="diverged"}': '0 1' }, [1], [0]],
   [
     'KontikiConsistencyUnknown',

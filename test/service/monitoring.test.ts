@@ -45,6 +45,35 @@ it('a lasting bad state is logged at growing intervals, and so is its end, but a
   ]);
 });
 
+it("only the leader logs a queue's dead tasks and a task that waits long", async () => {
+  const cluster = await Cluster.ready(['n1']);
+  const { lines, logger } = recordingLogger();
+  const coordinator = cluster.user('a').coordinator.metrics();
+  let metrics = cluster.leader.metrics();
+  const observe = async () => ({ problem: null, replicas: [['machine', metrics] as const], coordinator });
+  new HealthMonitor('n1', cluster.clientPlatform('monitor').clock, logger, observe).start(true);
+  const linesFor = async (isLeader: number, dead: number, waitSeconds: number) => {
+    metrics = {
+      ...metrics,
+      raft_is_leader: isLeader,
+      raft_definition_tasks: [
+        { labels: { queue: 'mail', state: 'waiting' }, value: 9 },
+        { labels: { queue: 'mail', state: 'dead' }, value: dead },
+      ],
+      raft_definition_oldest_due_task_seconds: [{ labels: { queue: 'mail' }, value: waitSeconds }],
+    };
+    await cluster.sleep(12_000);
+    return lines.splice(0).map(({ text }) => text.split(/[:,]/)[0]);
+  };
+  expect(await linesFor(0, 2, 700)).toEqual([]);
+  expect(await linesFor(1, 0, 590)).toEqual([]);
+  expect(await linesFor(1, 2, 700)).toEqual([
+    'the queue mail has 2 dead tasks',
+    'a task of the queue mail has been due for 700 s',
+  ]);
+  expect(await linesFor(1, 0, 700)).toEqual(['the queue mail has no dead task any more']);
+});
+
 it("each call is counted once, and neither a callback's error nor the work of jobs is a call", async () => {
   const cluster = await Cluster.ready(['n1']);
   const { coordinator } = cluster.user('a');

@@ -58,7 +58,7 @@ export function clusterCommand(
   return interruptible(env, async (signal) => {
     try {
       const problems = [...(options.problems ?? [])];
-      const resolved = await resolveConnection(args, env, problems, /^(status|rows)\b/.test(name));
+      const resolved = await resolveConnection(args, env, problems, /^(status|rows|tasks)\b/.test(name));
       const wantsService = args.service === true;
       if (wantsService && resolved.group !== undefined)
         problems.push('--service covers all groups, but --group, KONTIKI_GROUP or the config file names one');

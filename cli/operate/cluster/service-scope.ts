@@ -34,7 +34,7 @@ export interface Scoped {
 }
 
 export function scopeOf(command: string, args: ScopeArguments): Scope {
-  if (command.startsWith('rows')) return 'machine';
+  if (command.startsWith('rows') || command === 'tasks') return 'machine';
   if (
     ['status', 'check', 'backup'].includes(command) ||
     (command.startsWith('member ') && command !== 'member list')

@@ -4,8 +4,10 @@ import type { CallPlan, GroupCaller } from '../../../src/client/admin/group-call
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { ItemReader } from '../../../src/common/items/item-reader.ts';
 import type {
+  ChangedTasks,
   CheckedBatch,
   Correction,
+  DeadTasks,
   Import,
   ImportedBatch,
   IndexSelection,
@@ -13,12 +15,18 @@ import type {
   ReadRequest,
   Selection,
   TableSummary,
+  TaskBatch,
+  TaskSurvey,
 } from '../../../src/definition/admin/protocol.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
 import { groupCallerFor } from '../cluster/admin-command.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
 import { CommandFailed } from '../cluster/failures.ts';
 import type { RowSink, RowSource } from './row-source.ts';
+
+interface Repeated {
+  readonly isRepeated: boolean;
+}
 
 const READ: CallPlan = { operation: 'readState', changes: false, acceptsFollower: true };
 /** The key of a new row depends on the leader's code. */
@@ -62,22 +70,38 @@ export class ClusterRows implements RowSource {
   }
 
   /** `isRepeated` is true if an earlier attempt may have added rows, which then count as equal. */
-  async import(request: Import, rows: Uint8Array): Promise<ImportedBatch & { readonly isRepeated: boolean }> {
-    let isRepeated = false;
-    const onRepeated = (): void => {
-      isRepeated = true;
-    };
-    const batch = await resultOf<ImportedBatch>(this.#call(CORRECT, request, rows, onRepeated));
-    return { ...batch, isRepeated };
+  import(request: Import, rows: Uint8Array): Promise<ImportedBatch & Repeated> {
+    return this.#batch(request, rows);
+  }
+
+  async surveyTasks(selection: DeadTasks, onStep: (survey: TaskSurvey) => void): Promise<TaskSurvey> {
+    let last: unknown;
+    for await (last of this.#call(PREVIEW, { action: 'survey-tasks', ...selection }))
+      onStep(last as TaskSurvey);
+    return last as TaskSurvey;
+  }
+
+  /** `isRepeated` is true if an earlier attempt may have changed tasks, which are then not counted. */
+  changeTasks(batch: TaskBatch): Promise<ChangedTasks & Repeated> {
+    return this.#batch(batch);
   }
 
   close(): void {
     this.#caller.close();
   }
 
+  async #batch<Answer>(request: Import | TaskBatch, rows?: Uint8Array): Promise<Answer & Repeated> {
+    let isRepeated = false;
+    const onRepeated = (): void => {
+      isRepeated = true;
+    };
+    const answer = await resultOf<Answer>(this.#call(CORRECT, request, rows, onRepeated));
+    return { ...answer, isRepeated };
+  }
+
   async *#call(
     plan: CallPlan,
-    request: ReadRequest | Import,
+    request: ReadRequest | Import | TaskBatch,
     data?: Uint8Array,
     onRepeated?: () => void,
   ): AsyncGenerator<unknown> {

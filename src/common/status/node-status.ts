@@ -121,6 +121,20 @@ export interface DefinitionStatus {
   readonly warnings: readonly string[];
   /** Present while the handlers of some timers fail, and are retried. */
   readonly failingTimers?: FailingTimers;
+  /** Present if this replica's code declares a queue. */
+  readonly queues?: readonly QueueStatus[];
+}
+
+export interface QueueStatus {
+  readonly name: string;
+  /** The number of waiting tasks, including those that are not due yet. */
+  readonly waiting: number;
+  readonly running: number;
+  readonly dead: number;
+  /** How long the oldest due task has waited since it became due, by this replica's wall clock. It is 0 if no task is due. */
+  readonly oldestDueMs: number;
+  /** One of the dead tasks, with the message of its last error. */
+  readonly deadExample?: { readonly id: string; readonly error: string };
 }
 
 /** See docs/reference/memory.md. */

@@ -9,6 +9,7 @@ import { invalidValue } from '../refusals.ts';
 import type { Undo } from '../tables/indexes.ts';
 import { operatorRows } from '../tables/row-limits.ts';
 import { decodeRow } from '../tables/row-reader.ts';
+import type { Encoded } from '../tables/row-writer.ts';
 import type { Keys, Store } from '../tables/store.ts';
 import { EXAMPLES_MAX, IMPORT_ROWS_MAX, type Import, type ImportedBatch, type KeyParts } from './protocol.ts';
 import { partsOf } from './selection.ts';
@@ -62,6 +63,16 @@ export function importedRow(item: unknown, { name }: Store): object {
   return asDecodedData(item, name);
 }
 
+/**
+ * A queue stores a running task as waiting, and its own writes keep fields that are undefined. Neither is a difference from an
+ * export, or from an earlier run of the import.
+ */
+function isStoredAs({ admit, name }: Store, row: object, stored: Encoded): boolean {
+  if (admit === null) return isDeepStrictEqual(decodeRow(stored), row);
+  const dataOf = (encoded: Encoded): unknown => asDecodedData(decodeRow(encoded), name);
+  return isDeepStrictEqual(dataOf(stored), dataOf(admit(row)));
+}
+
 class Batch {
   readonly counts = { added: 0, equal: 0, differing: 0, examples: [] as [number, KeyParts][] };
   readonly #store: Store;
@@ -87,7 +98,7 @@ class Batch {
     const key = store.sortKeyOf(this.#keys.key(row as never));
     const stored = store.content.rows.get(key);
     if (stored === undefined) this.#add(key, row, undo);
-    else if (isDeepStrictEqual(decodeRow(stored), row)) this.counts.equal += 1;
+    else if (isStoredAs(store, row, stored)) this.counts.equal += 1;
     else this.#countDiffering(key);
   }
 

@@ -1,5 +1,5 @@
-// `kontiki rows` sends these requests in the admin operations `readState` and `correctState`. The audit log shows a request,
-// so new rows travel beside it, as items (common/items/item-tags.ts).
+// `kontiki rows` and `kontiki tasks` send these requests in the admin operations `readState` and `correctState`. The audit log
+// shows a request, so new rows travel beside it, as items (common/items/item-tags.ts).
 //
 // A member ignores the fields that it does not know, so a request with a new meaning needs a new `action`.
 //
@@ -66,6 +66,46 @@ export interface CheckedBatch {
   readonly firstRefusal: { readonly position: number; readonly message: string } | null;
 }
 
+/** Selects the dead tasks of the queue `table` that pass every given filter. */
+export interface DeadTasks {
+  readonly table: string;
+  readonly group?: string | undefined;
+  readonly id?: string | undefined;
+  /** A part of the last error. */
+  readonly error?: string | undefined;
+  /** Leaves out the tasks whose last attempt has a greater fencing token, and so has begun after the operator's preview. */
+  readonly tokenMax?: number | undefined;
+}
+
+/** The answer to `survey-tasks` is a series of these, each of which replaces the one before. */
+export interface TaskSurvey {
+  /** The number of dead tasks in the queue, and how many of them have been compared with the filters. */
+  readonly dead: number;
+  readonly examined: number;
+  readonly matching: number;
+  /** The greatest fencing token of the matching tasks. */
+  readonly tokenMax: number;
+  /** The most frequent errors of the matching tasks, each with one task. Only the last survey has them. */
+  readonly errors: readonly { readonly error: string; readonly count: number; readonly id: string }[];
+}
+
+/** One batch of `kontiki tasks`. Its answer is a `ChangedTasks`. */
+export interface TaskBatch extends DeadTasks {
+  readonly action: 'retry-tasks' | 'delete-tasks';
+  /** The `next` of the previous batch. */
+  readonly after?: KeyParts | undefined;
+  /** The number of earlier batches. Only the log of the leader uses it. */
+  readonly offset: number;
+}
+
+export interface ChangedTasks {
+  readonly changed: number;
+  /** The matching rows that cannot be retried, because they are no tasks or are too large. */
+  readonly skipped: number;
+  /** The key of the last row that was examined, or null if no dead task follows it. */
+  readonly next: KeyParts | null;
+}
+
 /**
  * The answer to `list` is one list of `TableSummary`, and that to a correction is one `Preview`. The answer to `get` and
  * `get-by-index` is a `TableSummary`, and then chunks of items, in which each row follows its own sort key. So is that to
@@ -76,6 +116,7 @@ export type ReadRequest =
   | ({ readonly action: 'get' } & Selection)
   | ({ readonly action: 'get-by-index' } & IndexSelection)
   | { readonly action: 'sample' | 'check-import'; readonly table: string }
+  | ({ readonly action: 'survey-tasks' } & DeadTasks)
   | Correction;
 
 export interface TableSummary {

@@ -104,7 +104,9 @@ export class QueueEntry {
   /** Returns null for a task that a leader with a larger `commandBytesMax` has stored, and that would block the queue now. */
   #start({ task, bytes }: Due, claim: TaskRow['claim']): Encoded | null {
     if (3 * bytes > this.#entryBytesMax) {
-      this.#write({ ...task, state: 'dead', error: 'the task is too large for commandBytesMax' });
+      const error = 'the task is too large for commandBytesMax';
+      this.#table.failures.add(task, error, true);
+      this.#write({ ...task, state: 'dead', error });
       return null;
     }
     this.#bytesLeft -= bytes;
@@ -119,6 +121,7 @@ export class QueueEntry {
   #fail(task: TaskRow, message: string): void {
     const { settings, retryMsMax } = this.#table;
     const error = storedError(message);
+    this.#table.failures.add(task, error, task.attempts >= settings.attemptsMax);
     if (task.attempts >= settings.attemptsMax) this.#write({ ...task, state: 'dead', error });
     else {
       const delayMs = backoffMs({ fromMs: settings.retryMs, toMs: retryMsMax }, task.attempts - 1);

@@ -10,6 +10,7 @@ import type { Database } from '../tables/database.ts';
 import type { Encoded } from '../tables/row-writer.ts';
 import type { Store } from '../tables/store.ts';
 import type { AddOptions, Queue, QueueSettings } from './declaration.ts';
+import { FailedAttempts } from './failed-attempts.ts';
 import { A_NAME, flawOf, isName, type TaskRow } from './task-row.ts';
 import { WaitingTasks } from './waiting-tasks.ts';
 
@@ -37,6 +38,7 @@ const DELAY_MS_MAX = 2 ** 51;
 /** The table of one queue, as handlers, migrations and operators write it. Workers go through `QueueEntry`. */
 export class TaskTable {
   readonly store: Store;
+  readonly failures: FailedAttempts;
   readonly settings: QueueSettings;
   /** The longest delay before a retry. */
   readonly retryMsMax: number;
@@ -45,6 +47,7 @@ export class TaskTable {
 
   constructor(name: string, settings: QueueSettings, parts: TableParts) {
     this.store = parts.database.store(name) as Store;
+    this.failures = new FailedAttempts(name, parts.database);
     this.settings = settings;
     this.retryMsMax = Math.max(settings.retryMs, RETRY_MS_MAX);
     this.#parts = parts;

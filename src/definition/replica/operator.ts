@@ -9,7 +9,7 @@ import { tokenFor } from './writes/correction-tokens.ts';
 const NOT_YET = Symbol('not yet');
 
 /**
- * Answers `kontiki rows`.
+ * Answers `kontiki rows` and `kontiki tasks`.
  *
  * @param isActivating - Whether commands are waiting for an activation, as the first ones of a new cluster do.
  */
@@ -49,8 +49,9 @@ export function operatorHooks(
     read: (asked, call) => whenActive(call.limits, (hooks) => hooks.inspect(asked)),
     async correct(asked, call) {
       const token = await whenActive(call.limits, () => tokenFor(asked));
-      // A correction may be what ends an overload, but an import must wait. A follower refuses it, because a token cannot be forwarded.
-      const priority = Object(asked.request).action === 'import' ? 'normal' : 'high';
+      // A correction may be what ends an overload, but an import or a retry of tasks must wait. A follower refuses it, because a
+      // token cannot be forwarded.
+      const priority = ['import', 'retry-tasks'].includes(Object(asked.request).action) ? 'normal' : 'high';
       return queue.proposeEncoded(token, { ...call.limits, forward: false, priority });
     },
   };

@@ -2,27 +2,39 @@ import type { PlainLogger } from '../../common/plain-logger.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import { type AdminCallEvent, describeAdminCall, describeCaller } from '../base/admin-events.ts';
 
-/** The log remembers about this many imports. */
-const IMPORTS_MAX = 100;
+/** The log remembers about this many series of batches. */
+const SERIES_MAX = 100;
+
+/** Describes the actions that come in batches. */
+const BATCHED: ReadonlyMap<unknown, string> = new Map([
+  ['import', 'imports rows into the table'],
+  ['retry-tasks', 'retries dead tasks of the queue'],
+  ['delete-tasks', 'deletes dead tasks of the queue'],
+]);
 
 /**
  * Returns the listener that logs admin calls. A correction or an import changes data without a handler, so it is a warning,
- * which a service logs by default. An import has thousands of batches, and gets one warning from each leader.
+ * which a service logs by default. An import, or a change of dead tasks, has thousands of batches, and gets one warning from
+ * each leader.
  */
 export function adminLog(logger: PlainLogger): (event: AdminCallEvent) => void {
-  const imports = new Set<string>();
-  const beginsImport = ({ caller, group }: AdminCallEvent, table: unknown, offset: unknown): boolean => {
-    const id = `${caller.address} ${group} ${formatValue(table)}`;
-    if (offset !== 0 && imports.has(id)) return false;
-    if (imports.size >= IMPORTS_MAX) imports.clear();
-    imports.add(id);
+  const series = new Set<string>();
+  const beginsSeries = (
+    { caller, group }: AdminCallEvent,
+    { action, table, offset }: Record<string, unknown>,
+  ): boolean => {
+    const id = `${caller.address} ${group} ${action} ${formatValue(table)}`;
+    if (offset !== 0 && series.has(id)) return false;
+    if (series.size >= SERIES_MAX) series.clear();
+    series.add(id);
     return true;
   };
   return (event) => {
     const { operation, phase, caller } = event;
-    const { action, table, key, offset } = Object(operation === 'correctState' && event.arguments.request);
-    if (action === 'import' && phase === 'started' && beginsImport(event, table, offset))
-      logger.warn(event, `${describeCaller(caller)} imports rows into the table ${quoted(table)}`);
+    const request = Object(operation === 'correctState' && event.arguments.request);
+    const { action, table, key } = request;
+    if (BATCHED.has(action) && phase === 'started' && beginsSeries(event, request))
+      logger.warn(event, `${describeCaller(caller)} ${BATCHED.get(action)} ${quoted(table)}`);
     else if ((action === 'put' || action === 'delete') && phase !== 'started') {
       const row = Array.isArray(key) ? `the row ${key.map(quoted).join(', ')} of ` : '';
       logger.warn(event, `${action} of ${row}${quoted(table)}: ${describeAdminCall(event)}`);

@@ -55,7 +55,12 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
       'undid a handler',
       isInstance(error.cause, Error) ? `${error.message}\n${error.cause.stack}` : error,
     );
-  } else if (name === 'handler-slow' || name === 'definition-warning' || name === 'short-of-memory') {
+  } else if (
+    name === 'handler-slow' ||
+    name === 'task-died' ||
+    name === 'definition-warning' ||
+    name === 'short-of-memory'
+  ) {
     warn('needs attention', event.message);
   } else if (name === 'migration-warning') {
     warn('has a problem with its migrations', event.message);

@@ -1,5 +1,6 @@
 /** The bad states of an instance that are worth a warning if they last. */
 
+import { TASK_WAIT_MAX_MS } from '../../common/status/task-wait.ts';
 import type { Metrics } from '../../metrics/catalogue.ts';
 import type { CoordinatorMetrics } from '../../metrics/coordinator-metrics.ts';
 import type { CertificateStatus } from '../../transport/contract.ts';
@@ -55,12 +56,29 @@ export function* replicaConditions(group: string, metrics: Metrics | undefined):
       ended: 'the migrations of this member are applied',
       graceMs: MIGRATION_GRACE_MS,
     };
+  // A follower that lags still has the tasks that are long done.
+  if (metrics.raft_is_leader === 1) yield* queueConditions(metrics);
   for (const peer of silentPeers(metrics))
     yield {
       text: `member ${peer} does not answer the leader of group ${group}, so the cluster tolerates fewer failures: restart or replace it, unless \`kontiki status\` or its log says that it is still starting`,
       ended: `member ${peer} answers again or was removed, or this member no longer leads`,
       graceMs: PEER_GRACE_MS,
     };
+}
+
+function* queueConditions(metrics: Metrics): Generator<Condition> {
+  for (const { labels, value } of metrics.raft_definition_tasks)
+    if (labels.state === 'dead' && value > 0)
+      yield {
+        text: `the queue ${labels.queue} has ${value} dead ${value === 1 ? 'task' : 'tasks'}: \`kontiki tasks retry ${labels.queue}\` shows the errors`,
+        ended: `the queue ${labels.queue} has no dead task any more, or this member no longer leads`,
+      };
+  for (const { labels, value } of metrics.raft_definition_oldest_due_task_seconds)
+    if (1000 * value > TASK_WAIT_MAX_MS)
+      yield {
+        text: `a task of the queue ${labels.queue} has been due for ${Math.round(value)} s: start workers for the queue and each of its groups, or raise their concurrency`,
+        ended: `the tasks of the queue ${labels.queue} start in time again, or this member no longer leads`,
+      };
 }
 
 function memoryShortage(group: string): Condition {

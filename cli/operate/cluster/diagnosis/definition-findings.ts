@@ -1,3 +1,6 @@
+import type { QueueStatus } from '../../../../src/common/status/node-status.ts';
+import { TASK_WAIT_MAX_MS } from '../../../../src/common/status/task-wait.ts';
+import { formatCount, formatCounted } from '../../../../src/tooling/quantities.ts';
 import type { MemberView } from '../cluster-view.ts';
 
 interface Note {
@@ -34,5 +37,36 @@ export function definitionNotesOf(members: readonly MemberView[]): Note[] {
       advice: "The leader's log has the stack. Deploy a fix, and the timers are retried within five minutes.",
     });
   }
-  return notes;
+  return [...notes, ...queueNotesOf(members)];
+}
+
+/** Uses the latest state, because a member that lags still has the tasks that are long done. */
+function queueNotesOf(members: readonly MemberView[]): Note[] {
+  const [latest] = members
+    .flatMap(({ status }) => (status?.definition?.replicate === 'writes' ? status : []))
+    .toSorted((a, b) => b.appliedIndex - a.appliedIndex);
+  return (latest?.definition?.queues ?? []).flatMap((queue) => [...deadNote(queue), ...waitingNote(queue)]);
+}
+
+function deadNote({ name, dead, deadExample }: QueueStatus): Note[] {
+  if (deadExample === undefined) return [];
+  const { id, error } = deadExample;
+  return [
+    {
+      kind: 'tasks-dead',
+      message: `The queue ${name} has ${formatCounted(dead, 'dead task')}. The task ${JSON.stringify(id)} ended with ${JSON.stringify(error)}.`,
+      advice: `Remove the cause, and run \`kontiki tasks retry ${name}\`. To give up on them, run \`kontiki tasks delete ${name}\`.`,
+    },
+  ];
+}
+
+function waitingNote({ name, waiting, running, oldestDueMs }: QueueStatus): Note[] {
+  if (oldestDueMs <= TASK_WAIT_MAX_MS) return [];
+  return [
+    {
+      kind: 'tasks-waiting',
+      message: `A task of the queue ${name} has been due for ${Math.floor(oldestDueMs / 60_000)} minutes. The queue has ${formatCount(waiting)} waiting and ${formatCount(running)} running.`,
+      advice: 'Start workers for the queue and each of its groups, or raise their concurrency.',
+    },
+  ];
 }

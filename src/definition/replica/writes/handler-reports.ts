@@ -6,6 +6,7 @@ import type { Clock } from '../../../platform/clock.ts';
 import type { Position } from '../../../raft/log/entry.ts';
 import type { RaftOptions } from '../../../raft/options.ts';
 import type { CallCounts } from '../../call-counts.ts';
+import type { FailedAttempt } from '../../queues/failed-attempts.ts';
 import type { Evaluated } from '../../writes/evaluation.ts';
 import type { SlowHandlerNotices } from './slow-handler-notices.ts';
 
@@ -21,7 +22,7 @@ export function slowHandlerMs({ electionTimeoutMinMs }: RaftOptions): number {
   return electionTimeoutMinMs / 4;
 }
 
-/** Times the leader's handlers, and reports those that fail or are slow. */
+/** Times the leader's handlers, and reports those that fail or are slow, and the tasks that fail. */
 export class HandlerReports implements BootService {
   readonly #slowMs: number;
   readonly #clock: Clock;
@@ -47,15 +48,22 @@ export class HandlerReports implements BootService {
   /** @param position - The position of the command's entry. */
   onCommand(evaluated: Evaluated, position: Position): void {
     this.#parts.counts.onEvaluated(position, evaluated.handler, evaluated.outcome ?? 'ok');
-    this.#onHandler(evaluated);
+    this.#onHandler(evaluated, this.#labelOfCommand);
   }
 
-  #onHandler(evaluated: Evaluated): void {
+  readonly #labelOfCommand = (name: string): string => this.#parts.counts.labelOfCommand(name);
+
+  /** @param labelOf - A caller chooses the name of a command, so only its label may become a key or a series. */
+  #onHandler(evaluated: Evaluated, labelOf?: (name: string) => string): void {
     const beganAt = this.#beganAt;
     this.begin();
     const forMs = this.#beganAt - beganAt;
-    if (forMs > this.#slowMs) this.#onSlow(evaluated, forMs);
-    if (evaluated.failure !== undefined) this.#onFailed(evaluated.handler, evaluated.failure);
+    const { failure, failedAttempts } = evaluated;
+    if (failedAttempts !== undefined) for (const attempt of failedAttempts) this.#onAttemptFailed(attempt);
+    if (forMs <= this.#slowMs && failure === undefined) return;
+    const handler = labelOf?.(evaluated.handler) ?? evaluated.handler;
+    if (forMs > this.#slowMs) this.#onSlow({ ...evaluated, handler }, forMs);
+    if (failure !== undefined) this.#onFailed(handler, failure);
   }
 
   onTimer(evaluated: Evaluated, timer: Omit<TimerRefused, 'error'>): void {
@@ -74,6 +82,18 @@ export class HandlerReports implements BootService {
     const { handlerFailures } = this.#parts.instruments;
     handlerFailures.set(handler, (handlerFailures.get(handler) ?? 0) + 1);
     this.#report(`failed ${handler}`, () => this.#actions.emit('handler-failed', { handler, error }));
+  }
+
+  #onAttemptFailed(attempt: FailedAttempt): void {
+    const { queue, id, attempts, error, isDead } = attempt;
+    this.#parts.counts.onAttemptFailed(attempt);
+    if (!isDead) return;
+    this.#report(`dead ${queue}`, () => {
+      const message =
+        `the task ${JSON.stringify(id)} of the queue ${queue} is dead after attempt ${attempts}, with the error ${JSON.stringify(error)}. ` +
+        `Remove the cause, and run \`kontiki tasks retry ${queue}\``;
+      this.#actions.emit('task-died', { queue, id, attempts, message });
+    });
   }
 
   #onSlow({ handler, rowsRead, rowsWritten }: Evaluated, forMs: number): void {

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { open, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { clientSettings } from '../../../../src/client/options.ts';
@@ -128,6 +129,36 @@ it('a service needs no --group, and gives no row to a client without the admin r
     });
   expect((await run('rows', 'items', '1')).code).toBe(0);
   expect((await run('rows', 'import', 'items', file)).out).toContain('Added 1 row');
+});
+
+it("a service's status names dead tasks, and only an admin can retry them", async () => {
+  const certs = temporaryFolder();
+  const endpoints = await endpointsOf('a');
+  await promisify(execFile)(process.execPath, [MAIN, 'certs', certs, '--members', 'a']);
+  const module = moduleWith(`
+import { defineStateMachine, queue } from 'kontiki';
+export const machine = defineStateMachine({ tables: { mail: queue({ attemptsMax: 1 }) }, commands: { add: (db) => db.mail.add(0, { id: 'b1' }) } });`);
+  const service = await started({ id: 'a', endpoints, certs, module });
+  const logged = () => service.log.join('\n');
+  const api = (await import(pathToFileURL(module).href)).machine.bind(service.machine());
+  const run = commandsWith({ KONTIKI_ENDPOINTS: endpoints[0], KONTIKI_CERTS: certs });
+  let attempts = 0;
+  void api.mail.work(() => ++attempts === 1 && Promise.reject(new Error('no mailbox')));
+  await api.add();
+  await expect.poll(logged, { timeout: 10_000 }).toContain('the task "b1" of the queue mail is dead');
+
+  const { notes } = JSON.parse((await run('status', '--service', '--json')).out);
+  expect(notes).toContainEqual(expect.objectContaining({ kind: 'tasks-dead' }));
+  const status = await run('status', '--service');
+  expect(status).toMatchObject({ code: 0, out: expect.stringContaining('The queue mail has 1 dead task.') });
+  const advised = /`kontiki (tasks retry [^`]*)`/.exec(status.out)[1].split(' ');
+  const retry = ['tasks', 'retry', 'mail', '--confirm', phraseIn(await run(...advised))];
+  const [cert, key] = ['client.pem', 'client.key'].map((name) => join(certs, name));
+  expect(await run(...retry, '--cert', cert, '--key', key)).toMatchObject({ code: 3, out: '' });
+  expect(attempts).toBe(1);
+  expect(await run(...retry)).toMatchObject({ code: 0, out: 'Retried 1 dead task of the queue mail.\n' });
+  await expect.poll(() => attempts, { timeout: 10_000 }).toBe(2);
+  expect(logged()).toMatch(/kontiki-admin.* retries dead tasks of the queue "mail"/);
 });
 
 it('a closed pipe ends the export on the member, and a damaged backup prints no row', async () => {

@@ -1,0 +1,64 @@
+// Describes queues for metrics and for `status()`. The index counts a range with two searches, so the cost does not depend on the
+// number of tasks.
+import type { QueueStatus } from '../../common/status/node-status.ts';
+import { samplesOf } from '../../metrics/labelled-samples.ts';
+import type { PluginMetrics } from '../../metrics/plugin-metrics.ts';
+import type { Encoded } from '../tables/row-writer.ts';
+import { PREFIX_END, sortKey } from '../tables/sort-key.ts';
+import type { Store } from '../tables/store.ts';
+import { storedError } from './protocol.ts';
+import { flawOf, NAME_LENGTH_MAX, type TaskRow } from './task-row.ts';
+import type { TaskTable } from './task-table.ts';
+import { found, LANES } from './waiting-tasks.ts';
+
+type Prefix = readonly [state: TaskRow['state'], lane?: number];
+
+export function queueStatuses(queues: ReadonlyMap<string, TaskTable>, dateMs: number): QueueStatus[] {
+  return [...queues].map(([name, { store }]) => {
+    const dueAts = LANES.flatMap((lane) => firstTask(store, ['waiting', lane])?.dueAt ?? []);
+    const dead = firstTask(store, ['dead']);
+    return {
+      name,
+      waiting: count(store, ['waiting']),
+      running: count(store, ['running']),
+      dead: count(store, ['dead']),
+      oldestDueMs: dateMs - Math.min(dateMs, ...dueAts),
+      ...(dead && { deadExample: describeDead(dead) }),
+    };
+  });
+}
+
+export function queueGauges(statuses: readonly QueueStatus[]): Partial<PluginMetrics> {
+  return {
+    raft_definition_tasks: samplesOf(
+      'queue',
+      'state',
+      statuses.map(({ name, waiting, running, dead }) => [name, { waiting, running, dead }]),
+    ),
+    raft_definition_oldest_due_task_seconds: statuses.map(({ name, oldestDueMs }) => ({
+      labels: { queue: name },
+      value: oldestDueMs / 1000,
+    })),
+  };
+}
+
+/** Takes any row, because one that is no task counts as dead. */
+export function describeDead(row: Partial<TaskRow>): NonNullable<QueueStatus['deadExample']> {
+  const { id, error } = row;
+  const stored = typeof error === 'string' ? storedError(error) : '';
+  return {
+    id: typeof id === 'string' ? id.slice(0, NAME_LENGTH_MAX).toWellFormed() : '',
+    error: flawOf(row) === null ? stored : 'the row is not a task',
+  };
+}
+
+function count(store: Store, prefix: Prefix): number {
+  const low = sortKey(prefix) as string;
+  return store.treeOf('state').count(low, low + PREFIX_END);
+}
+
+function firstTask(store: Store, prefix: Prefix): TaskRow | undefined {
+  const low = sortKey(prefix) as string;
+  const row = store.treeOf('state').first(low, low + PREFIX_END);
+  return row === undefined ? undefined : found(row as Encoded).task;
+}
