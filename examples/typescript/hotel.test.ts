@@ -4,7 +4,7 @@ import { fc, underFaults } from 'kontiki/lab';
 import { start } from 'kontiki/service';
 import { hotel } from './hotel.ts';
 
-test('a retried request holds a room once, and another guest is refused', async (context) => {
+test('a retried request holds a room once, another guest is refused, and the first gets an email', async (context) => {
   const cluster = await start({ temporary: true, module: new URL('hotel.js', import.meta.url) });
   context.after(() => cluster.close());
   const desk = hotel.bind(cluster.machine());
@@ -15,6 +15,10 @@ test('a retried request holds a room once, and another guest is refused', async 
   await assert.rejects(desk.hold({ ...stay, guest: 'Bob', from: 2 }), { details: { reason: 'taken' } });
   await desk.confirm(booking.id);
   assert.deepEqual(await desk.totals(), { bookings: 1, revenue: 160 });
+
+  // This worker runs until the cluster closes.
+  const email = await new Promise((resolve) => desk.mail.work(({ payload }) => resolve(payload)));
+  assert.deepEqual(email, { to: 'Ada', text: 'Booking 1 is confirmed.' });
 });
 
 // Runs random commands on simulated clusters whose replicas crash, are partitioned and lose their disks.
@@ -28,19 +32,8 @@ test('no night is sold twice, and all replicas agree', async () => {
   });
   await underFaults<typeof hotel>({
     stateMachine: hotel,
-    commands: {
-      hold,
-      confirm: id,
-      cancel: id,
-      // The ids of emails are random, so this input is read from the tables just before the call.
-      markSent: fc.constant((db) => db.outbox.list({ limit: 1 })[0]?.id ?? 'unknown'),
-    },
-    queries: {
-      booking: id,
-      latest: fc.constant(undefined),
-      totals: fc.constant(undefined),
-      unsent: fc.constant(null),
-    },
+    commands: { hold, confirm: id, cancel: id },
+    queries: { booking: id, latest: fc.constant(undefined), totals: fc.constant(undefined) },
     invariant(db) {
       const nights = db.bookings
         .list()

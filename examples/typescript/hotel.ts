@@ -1,6 +1,5 @@
 // The replicated state of a hotel. A booking is held for a while, and expires unless it is confirmed.
-import { randomUUID } from 'node:crypto';
-import { CommandRefused, cell, defineStateMachine, stream, table } from 'kontiki';
+import { CommandRefused, cell, defineStateMachine, queue, stream, table } from 'kontiki';
 import { z } from 'zod';
 
 export interface Booking {
@@ -16,7 +15,6 @@ export interface Booking {
 }
 
 export interface Email {
-  id: string;
   to: string;
   text: string;
 }
@@ -39,20 +37,13 @@ function notFound(id: number): never {
 export const hotel = defineStateMachine({
   tables: {
     bookings: table((booking: Booking) => booking.id, { byRoom: (booking) => [booking.room, booking.from] }),
-    outbox: table((email: Email) => email.id),
+    mail: queue<Email>(),
     lastId: cell(0),
     revenue: cell(0),
   },
   events: { expired: stream<Booking>() },
   // Input comes from HTTP requests, so every handler that takes any has a schema. The cluster runs it before the handler.
-  inputs: {
-    hold: Stay,
-    confirm: Id,
-    cancel: Id,
-    booking: Id,
-    markSent: z.string(),
-    unsent: z.string().nullable(),
-  },
+  inputs: { hold: Stay, confirm: Id, cancel: Id, booking: Id },
   commands: {
     hold(db, { room, guest, from, nights }, { timers }) {
       // Only the last booking that begins before this stay ends can overlap it.
@@ -85,8 +76,8 @@ export const hotel = defineStateMachine({
         throw new CommandRefused(`booking ${id} is confirmed already`, { reason: 'confirmed' });
       timers.cancel('expire', String(id));
       db.revenue.set(db.revenue.get() + booking.price);
-      // A handler can run without taking effect, so it only stores the email. outbox.ts sends it.
-      db.outbox.put({ id: randomUUID(), to: booking.guest, text: `Booking ${id} is confirmed.` });
+      // A handler can run without taking effect, so it only queues the email. A worker in server.ts sends it.
+      db.mail.add({ to: booking.guest, text: `Booking ${id} is confirmed.` });
       return db.bookings.put({ ...booking, state: 'confirmed' });
     },
     cancel(db, id, { timers }) {
@@ -96,9 +87,6 @@ export const hotel = defineStateMachine({
       db.revenue.set(db.revenue.get() - refund);
       db.bookings.delete(id);
       return { refund };
-    },
-    markSent(db, id) {
-      db.outbox.delete(id);
     },
   },
   timers: {
@@ -114,9 +102,6 @@ export const hotel = defineStateMachine({
     },
     latest(db) {
       return db.bookings.list({ reverse: true, limit: 20 });
-    },
-    unsent(db, cursor) {
-      return db.outbox.page({ limit: 20, cursor });
     },
     totals(db) {
       return { bookings: db.bookings.size, revenue: db.revenue.get() };

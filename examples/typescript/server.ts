@@ -3,11 +3,10 @@
 import { createServer, type IncomingMessage, STATUS_CODES } from 'node:http';
 import { extname } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { CommandFailed, CommandRefused, KontikiError } from 'kontiki';
+import { CommandFailed, CommandRefused, KontikiError, type Task } from 'kontiki';
 import { type Health, start } from 'kontiki/service';
 import { sendLiveEndpoint } from 'kontiki/web';
-import { hotel } from './hotel.ts';
-import { deliverOutbox, type Mailer } from './outbox.ts';
+import { type Email, hotel } from './hotel.ts';
 import { liveValueScript, page } from './page.ts';
 import { closeOnSignals } from './shutdown.ts';
 
@@ -20,14 +19,16 @@ const cluster = await start({ module: new URL(`hotel${extname(import.meta.url)}`
 // This server has no logins. Once it has, also bind for each request, with `hotel.bind(cluster.machine(), { user })`. Handlers
 // must take the user from `meta.user`, and never from their input, which comes from the request.
 const desk = hotel.bind(cluster.machine());
-
-const mailer: Mailer = {
-  // Call your email provider here.
-  send: async (email) => console.log(`email: ${JSON.stringify(email)}`),
-  onError: (error) => console.error(`the outbox will be tried again: ${error}`),
-};
 const stopping = new AbortController();
-void deliverOutbox(cluster, mailer, stopping.signal);
+
+// Every server works on the queue. An email is retried if this throws or the server dies, so it is sent at least once.
+async function sendEmail({ id, payload }: Task<Email>): Promise<void> {
+  // Call your provider here, with the task's `id` as an idempotency key, and with its `signal`.
+  console.log(`email ${id}: ${JSON.stringify(payload)}`);
+}
+desk.mail
+  .work(sendEmail, { concurrency: 4 })
+  .catch((error) => console.error(`the worker has stopped: ${error}`));
 
 /** Returns the result of a request, or undefined if it has no route. */
 async function answer(request: IncomingMessage, path: string): Promise<object | undefined> {
@@ -105,7 +106,6 @@ const server = createServer(async (request, response) => {
 });
 server.listen(Number(PORT), HOST, () => console.log(`http://${HOST}:${PORT}`));
 
-// To shut down, first finish the requests and emails in progress, and then transfer leadership.
+// To shut down, first finish the requests in progress. `close` then waits for the running emails, and transfers leadership.
 closeOnSignals(server, () => stopping.abort());
-// `close` waits for the emails, because they are sent under a lock. Without a quorum, it soon gives up releasing that lock.
 server.on('close', () => cluster.close());

@@ -10,19 +10,18 @@ import { DIST, started } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
 /** This provider accepts an email only once the service has begun to close. */
-const SLOW_SEND = `send: async () => {
+const SLOW_SEND = `
   console.log('sending');
   while (!(await cluster.readiness()).reason.includes('clos')) await new Promise((resolve) => setTimeout(resolve, 10));
-}, unused:`;
+$&`;
 
-// An outbox without a quorum waits long for the release of its lock, and only the service's `close` shortens that wait.
 it.skipIf(process.platform === 'win32')(
-  "the template's server closes its service beside the outbox, which still finishes an email in progress",
+  "the template's server finishes an email in progress when it closes, and does not send it again",
   async () => {
     const cwd = temporaryFolder(DIST);
     cpSync(join(DIST, 'examples/typescript'), cwd, { recursive: true });
     const file = join(cwd, 'server.js');
-    writeFileSync(file, readFileSync(file, 'utf8').replace('send:', SLOW_SEND));
+    writeFileSync(file, readFileSync(file, 'utf8').replace('console.log(`email', SLOW_SEND));
     const [port] = await freePorts(1);
     const directory = temporaryFolder();
     const env = { PORT: String(port), KONTIKI_DIRECTORY: directory };
@@ -42,8 +41,11 @@ it.skipIf(process.platform === 'win32')(
     expect(await once(server, 'exit')).toEqual([0, null]);
     const module = pathToFileURL(join(cwd, 'hotel.js'));
     const { hotel } = await import(module.href);
-    const desk = hotel.bind((await started({ directory, module })).machine());
+    const service = await started({ directory, module });
+    const desk = hotel.bind(service.machine());
     expect(await desk.booking(id)).toMatchObject({ state: 'confirmed' });
-    expect((await desk.unsent(null)).rows).toEqual([]);
+    expect((await lines.next()).value).toContain('Booking 1 is confirmed');
+    const tasks = (await service.metrics.nodes()).flatMap((node) => node.metrics().raft_definition_tasks);
+    expect(tasks.map(({ value }) => value)).toEqual([0, 0, 0]);
   },
 );

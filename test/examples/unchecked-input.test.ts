@@ -14,9 +14,7 @@ import { hotel } from '../../examples/typescript/hotel.ts';
 const nothing = () => {};
 const withoutSchemas = defineStateMachine({
   tables: {},
-  commands: Object.fromEntries(
-    ['hold', 'confirm', 'cancel', 'markSent', 'sell', 'add'].map((name) => [name, nothing]),
-  ),
+  commands: Object.fromEntries(['hold', 'confirm', 'cancel', 'sell', 'add'].map((name) => [name, nothing])),
 });
 
 async function open(stateMachine) {
@@ -50,7 +48,6 @@ it.each([
   ['hold', { ...STAY, from: '2' }],
   ['confirm', [1]],
   ['cancel', [1]],
-  ['markSent', 1],
 ])('the hotel refuses %s(%j)', async (command, input) => {
   const node = await open(hotel.create());
   const booking = await hotel.bind(node).hold(STAY);

@@ -40,13 +40,13 @@ const templates: ReadonlyMap<string, Template> = new Map<string, Template>([
   [
     'typescript',
     {
-      tests: 'random commands, crashes and partitions, for up to a minute',
+      tests: 'random commands, crashes and partitions, for about ten seconds',
       packages: { zod: '^4.7.4' },
       compiled: {
         scripts: {
           dev: 'node --watch --watch-preserve-output server.ts',
           start: 'tsc && node dist/cluster.js',
-          test: 'tsc && node --test dist/hotel.test.js dist/outbox.test.js',
+          test: 'tsc && node --test dist/hotel.test.js',
         },
         devDependencies: { '@types/node': '^26.0.0', typescript: '^7.0.0' },
       },
