@@ -36,14 +36,15 @@ export interface Caller {
 export class QueueEntry {
   readonly #table: TaskTable;
   readonly #stamp: Stamp;
-  readonly #entryBytesMax: number;
+  /** The entry of a claim holds its row twice, as a write and in the answer. */
+  readonly #rowBytesMax: number;
   #bytesLeft: number;
   #failures = 0;
 
   constructor(table: TaskTable, leader: Leader) {
     this.#table = table;
     this.#stamp = leader.newStamp();
-    this.#entryBytesMax = leader.entryBytesMax;
+    this.#rowBytesMax = Math.floor(leader.entryBytesMax / 3);
     this.#bytesLeft = Math.min(ENTRY_BYTES, leader.entryBytesMax / 4);
   }
 
@@ -103,7 +104,7 @@ export class QueueEntry {
 
   /** Returns null for a task that a leader with a larger `commandBytesMax` has stored, and that would block the queue now. */
   #start({ task, bytes }: Due, claim: TaskRow['claim']): Encoded | null {
-    if (3 * bytes > this.#entryBytesMax) {
+    if (bytes > this.#rowBytesMax) {
       const error = 'the task is too large for commandBytesMax';
       this.#table.failures.add(task, error, true);
       this.#write({ ...task, state: 'dead', error });
@@ -122,12 +123,20 @@ export class QueueEntry {
     const { settings, retryMsMax } = this.#table;
     const error = storedError(message);
     this.#table.failures.add(task, error, task.attempts >= settings.attemptsMax);
-    if (task.attempts >= settings.attemptsMax) this.#write({ ...task, state: 'dead', error });
+    if (task.attempts >= settings.attemptsMax) this.#write(this.#fitted({ ...task, state: 'dead', error }));
     else {
       const delayMs = backoffMs({ fromMs: settings.retryMs, toMs: retryMsMax }, task.attempts - 1);
       const dueAt = this.#stamp.time + Math.ceil((delayMs * (1 + this.#nextFraction())) / 2);
-      this.#write({ ...task, state: 'waiting', dueAt, error });
+      this.#write(this.#fitted({ ...task, state: 'waiting', dueAt, error }));
     }
+  }
+
+  /** Under a small `commandBytesMax`, the error is shortened, because it would make the task too large for its next claim. */
+  #fitted(task: TaskRow & { readonly error: string }): TaskRow {
+    const excessBytes = this.#table.store.encode(task).length - this.#rowBytesMax;
+    if (excessBytes <= 0) return task;
+    const room = new Uint8Array(Math.max(0, Buffer.byteLength(task.error) - excessBytes));
+    return { ...task, error: task.error.slice(0, new TextEncoder().encodeInto(task.error, room).read) };
   }
 
   /** Steps of the golden ratio from a random start spread the retries of one entry evenly. */

@@ -186,3 +186,19 @@ it('under a leader whose code lacks the queue, tasks wait, also those of a worke
     await drained();
     expect(seen.sort()).toEqual([0, 1, 2]);
   }));
+
+it('a long error does not make a task too large for its retry under a small `commandBytesMax`', () =>
+  play(office({ retryMs: 1 }), async ({ cluster, client, work }) => {
+    await cluster.close();
+    await cluster.startAll(() => ({ commandBytesMax: 2048 }));
+    const bound = machine.bind(cluster.follower);
+    await bound.add(['x'.repeat(350)]);
+    const errors = [];
+    work(await client(), async ({ attempt }) => {
+      if (attempt === 1) throw new Error('é'.repeat(200));
+      errors.push((await bound.tasks())[0].error);
+    });
+    await cluster.sleep(1000);
+    expect(errors).toEqual([expect.stringMatching(/^é{50,199}$/)]);
+    expect(await bound.tasks()).toEqual([]);
+  }));
