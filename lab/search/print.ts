@@ -1,9 +1,7 @@
 import { isEnvelope, originOf } from '../../src/definition/envelope.ts';
-import { LEASE_CALL } from '../../src/definition/leases/protocol.ts';
 import { NO_ORIGIN } from '../../src/definition/origin.ts';
-import { addressIn, isRound } from '../../src/definition/queues/protocol.ts';
-import { formatCounted } from '../../src/tooling/quantities.ts';
 import { inspectContent } from '../support/revealed.ts';
+import { describeFence, describeHoldersCall } from './describe-holders.ts';
 
 /**
  * Formats a value as canonical text, so that equivalent values give equal strings. The text includes all
@@ -53,11 +51,17 @@ function normalize(text: string): string {
 /** Formats a value for an error message, truncated if it is too long. */
 export function printBriefly(value: unknown): string {
   if (standIns.has(value as object)) return printBriefly(standIns.get(value as object));
-  if (Array.isArray(value) && calls.has(value))
-    return `${printHoldersCall(value) ?? `${value[1]}(${value[2] === undefined ? '' : printBriefly(value[2])})`}${describeOrigin(value)}${calls.get(value)}`;
+  if (Array.isArray(value) && calls.has(value)) return `${describeCall(value)}${calls.get(value)}`;
   const options = { ...fullDepth, maxArrayLength: 20, maxStringLength: 100, depth: 6 };
   const text = inspectContent(value, options).replaceAll(NO_PROTOTYPE, '');
   return text.length <= BRIEF_LENGTH ? text : `${text.slice(0, BRIEF_LENGTH)}…`;
+}
+
+function describeCall(call: readonly unknown[]): string {
+  const named = `${call[1]}(${call[2] === undefined ? '' : printBriefly(call[2])})`;
+  if (!isEnvelope(call)) return named;
+  const own = describeHoldersCall(call, printBriefly) ?? `${named}${describeFence(call, printBriefly)}`;
+  return `${own}${describeOrigin(call)}`;
 }
 
 function describeOrigin(call: object): string {
@@ -150,16 +154,4 @@ export function printCall({ kind, value, consistency }: MachineCall): string {
         : printBriefly(value)
       : `${printBriefly(value)}, ${options}`;
   return `${kind === 'command' ? 'propose' : 'read'}(${given})`;
-}
-
-/** Formats the call with which the library keeps a lease or works on a queue, or returns null for one of the user's. */
-function printHoldersCall([, name, input]: readonly unknown[]): string | null {
-  const [action, ttlMs] = Array.isArray(input) ? input : [];
-  if (name === LEASE_CALL)
-    return action === 'grant' ? `lease(${printBriefly({ ttlMs })})` : `lease.${String(action)}()`;
-  const address = addressIn(String(name));
-  if (address === null) return null;
-  const work = `${address.queue}.work(${address.group === undefined ? '' : printBriefly({ group: address.group })})`;
-  if (!isRound(input)) return work;
-  return `${work} [reports ${formatCounted(input[3].length, 'attempt')}, and claims up to ${input[2]}]`;
 }

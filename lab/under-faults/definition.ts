@@ -7,6 +7,9 @@ import { type Plan, whyNoReplay } from '../../src/definition/plan.ts';
 import { formatValue, isOptions } from '../../src/raft/option-validation.ts';
 import { CallGenerators } from './calls/call-generators.ts';
 import { DrawnOrigins, type OriginOptions, originProblems } from './calls/drawn-origins.ts';
+import { withExhaustion } from './holders/holder-calls.ts';
+import { RoutedCalls } from './holders/routed-calls.ts';
+import { hasHolders } from './holders/routes.ts';
 import { internalsOf, type UntypedStateMachine } from './instance/untyped-machine.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from './options.ts';
 
@@ -17,9 +20,13 @@ const generatorsKey = Symbol('generators');
 /**
  * Returns the options unchanged unless their `stateMachine` is a definition.
  *
+ * @param playsHolders - Whether the commands include the calls of workers and of the holders of leases.
  * @throws InvalidOptions
  */
-export function withoutDefinition(given: object, { needsCommands = true } = {}): AnyOptions {
+export function withoutDefinition(
+  given: object,
+  { needsCommands = true, playsHolders = true } = {},
+): AnyOptions {
   const options: Readonly<Record<string, unknown>> = Object(given);
   const plan = planOfDefinition(options.stateMachine);
   if (plan === undefined) return given as AnyOptions;
@@ -41,12 +48,15 @@ export function withoutDefinition(given: object, { needsCommands = true } = {}):
   if (problems.length > 0) throw new InvalidOptions(problems);
   const origins = new DrawnOrigins({ callers, users } as OriginOptions);
   const generators = new CallGenerators(plan, deployed, origins);
+  const calls = commands === undefined ? undefined : generators.callsOf('commands', commands as object);
+  const isRouted = calls !== undefined && playsHolders && hasHolders(plan);
+  const tested = (one: Plan): Plan => (isRouted ? withExhaustion(one) : one);
   return {
     ...others,
     [generatorsKey]: generators,
-    stateMachine: origins.watching(stateMachine as Definition, plan),
-    previous: deployed && origins.watching(previous as Definition, deployed),
-    commands: commands === undefined ? undefined : generators.callsOf('commands', commands as object),
+    stateMachine: origins.watching(stateMachine as Definition, tested(plan)),
+    previous: deployed && origins.watching(previous as Definition, tested(deployed)),
+    commands: isRouted ? new RoutedCalls(calls, plan, origins.isRead) : calls,
     queries: queries === undefined ? undefined : generators.callsOf('queries', queries as object),
     invariant:
       typeof invariant === 'function'

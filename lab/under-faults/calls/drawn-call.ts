@@ -119,6 +119,11 @@ export class DeferredCall {
       return SKIPPED;
     }
     this.source.onResolved(null);
+    return this.made(call);
+  }
+
+  /** Notes that this call has become the envelope `call`. */
+  protected made(call: readonly unknown[]): unknown {
     for (const form of [call, fromCurrentCaller(call)]) if (Array.isArray(form)) origins.set(form, this);
     printedAs(this, call);
     return call;
@@ -159,6 +164,6 @@ function skippedIfUndefined(input: unknown): unknown {
   return input === undefined ? SKIPPED : input;
 }
 
-function andThen(value: unknown, next: (value: unknown) => unknown): unknown {
+export function andThen(value: unknown, next: (value: unknown) => unknown): unknown {
   return value instanceof Promise ? value.then(next) : next(value);
 }

@@ -1,7 +1,7 @@
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { msgpackCodec, userCodec } from '../../../src/common/codec/command-codec.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
-import type { Envelope } from '../../../src/definition/envelope.ts';
+import { type Envelope, NAME_PATTERN } from '../../../src/definition/envelope.ts';
 import { hooks } from '../../../src/node/base/state-machine.ts';
 import { pluginOf } from '../../../src/node/runtime/plugin.ts';
 import { validateVersioning } from '../../../src/node/versions/support.ts';
@@ -317,7 +317,9 @@ export class Subject {
     // A retired command is generated for the sake of the previous version.
     if (!this.isDefined || (kind === 'refusal' && Object(value).reason === 'unknown-command')) return;
     const [, name] = this.decode(bytes) as Envelope;
-    if (coverage.handlers.get(name) !== null) coverage.handlers.set(name, kind === 'result' ? null : text);
+    // The calls of workers and leases have other names, and are no handlers of the user's.
+    if (NAME_PATTERN.test(name) && coverage.handlers.get(name) !== null)
+      coverage.handlers.set(name, kind === 'result' ? null : text);
   }
 
   makeModel(): { apply(command: unknown): unknown } | null {

@@ -1,5 +1,6 @@
 import { parseTimerName } from '../../../src/definition/handler-meta.ts';
 import { EXPIRY_TIMER } from '../../../src/definition/idempotency.ts';
+import { LEASE_CALL } from '../../../src/definition/leases/protocol.ts';
 import { formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
 import { printBriefly } from '../../search/print.ts';
 
@@ -24,6 +25,7 @@ export function describeTimer(name: string, isDefined: boolean): string {
   if (!isDefined) return `the timer ${printBriefly(name)}`;
   if (name === EXPIRY_TIMER) return 'the expiry of idempotency keys';
   const [timer, id] = parseTimerName(name);
+  if (timer === LEASE_CALL) return `the expiry of the lease ${id}`;
   return `the timer ${timer}(${printBriefly(id)})`;
 }
 

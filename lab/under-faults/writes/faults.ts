@@ -1,4 +1,5 @@
 // A cluster with `replicate: 'writes'` survives these bugs, and only logs them. A test must fail for them.
+import { LEASE_CALL } from '../../../src/definition/leases/protocol.ts';
 import type { Plan } from '../../../src/definition/plan.ts';
 import type { Evaluated } from '../../../src/definition/writes/evaluation.ts';
 import type { Migration } from '../../../src/node/base/state-machine.ts';
@@ -8,9 +9,21 @@ import type { Instance } from '../instance/instance.ts';
 import type { Code, Subject } from '../instance/subject.ts';
 import { internalsOf } from '../instance/untyped-machine.ts';
 
-/** Returns null if the handler has succeeded or refused, or if the leader lacks the command. */
-export function handlerFault({ failure }: Pick<Evaluated, 'failure'>, code: Code): Fault | null {
-  if (failure === undefined) return null;
+/**
+ * Returns null if the handler has succeeded or refused, or if the leader lacks the command. The previous code may also be
+ * unable to end a lease, which then lasts until the new code leads.
+ */
+export function handlerFault(
+  { failure, handler }: Pick<Evaluated, 'failure'> & { readonly handler?: string },
+  code: Code,
+): Fault | null {
+  if (failure === undefined || (handler === LEASE_CALL && code === 'previous')) return null;
+  if (handler === LEASE_CALL)
+    return {
+      kind: 'throws',
+      rule: '`leaseEnded` neither throws nor refuses; otherwise its lease keeps its rows.',
+      message: `the end of a lease failed with ${String(failure.cause ?? failure)}${atSiteOf(failure.cause)}`,
+    };
   return {
     kind: 'throws',
     rule: 'A handler succeeds or throws CommandRefused; any other error fails its call or timer.',
