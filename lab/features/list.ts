@@ -24,6 +24,7 @@ import { patienceFeature } from './patience/feature.ts';
 import { persistenceFeature } from './persistence/feature.ts';
 import { placementFeature } from './placement/feature.ts';
 import { lastingLinksFeature, progressFeature, refusalsFeature } from './progress/feature.ts';
+import { queuesFeature } from './queues/feature.ts';
 import { readsFeature } from './reads/feature.ts';
 import { serviceFeature, serviceWritesFeature } from './service/feature.ts';
 import { sizesFeature } from './sizes/feature.ts';
@@ -90,4 +91,5 @@ export const features: readonly Feature[] = [
   connectionsFeature,
   slowSchemasFeature,
   callersFeature,
+  queuesFeature,
 ];

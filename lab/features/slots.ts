@@ -3,6 +3,7 @@
 import { callersFeature } from './callers/feature.ts';
 import type { Feature } from './contract.ts';
 import { writesFeature } from './definition/writes/feature.ts';
+import { queuesFeature } from './queues/feature.ts';
 import { serviceWritesFeature } from './service/feature.ts';
 import { storageFeature } from './storage/feature.ts';
 import { connectionsFeature } from './tcp/feature.ts';
@@ -20,6 +21,7 @@ export const LENT_SLOTS: ReadonlyMap<number, Feature> = new Map([
   ...[2, 10, 23, 35].map((slot) => [slot, storageFeature] as const),
   [47, connectionsFeature],
   [5, callersFeature],
+  [40, queuesFeature],
 ]);
 /** These focuses get only the slots above. Each other one also owns a slot, which it uses when it is due. */
 export const WITHOUT_OWN_SLOT: readonly Feature[] = [

@@ -154,6 +154,14 @@ export interface TenantsSpec {
   readonly migrateAtMs: number;
 }
 
+/** The settings under `workload.queues`. See docs/internals/lab-features.md#queues-and-leases. */
+export interface QueuesSpec {
+  readonly workers: number;
+  readonly commandBytes: number | undefined;
+  readonly shortage: boolean;
+  readonly deploys: boolean;
+}
+
 /** The settings under `workload.placement`. See docs/internals/lab-features.md#placement. */
 export interface PlacementSpec {
   readonly zones?: number | undefined;

@@ -29,6 +29,7 @@ import { coordinationMutants } from './mutants/services/coordination.ts';
 import { definitionMutants } from './mutants/services/definitions.ts';
 import { deployMutants } from './mutants/services/deploys.ts';
 import { guidePathMutants } from './mutants/services/guide-path.ts';
+import { queueMutants } from './mutants/services/queues.ts';
 import { serviceMutants } from './mutants/services/service.ts';
 import { sqlDatabaseMutants, sqliteMutants } from './mutants/services/sqlite.ts';
 import { staleWatchMutants, watchesMutants } from './mutants/services/watches.ts';
@@ -40,6 +41,7 @@ import { writesMutants } from './mutants/services/writes.ts';
 export const mutants: readonly Mutant[] = [
   ...adminMutants,
   ...callerMutants,
+  ...queueMutants,
   ...callMutants,
   ...clientMutants,
   ...conductMutants,

@@ -16,6 +16,7 @@ const EXCLUDED_SETTINGS = [
 function isTolerated(fault: Fault): boolean {
   if (fault.kind === 'disk') return fault.how === 'hangs' || fault.how === 'slows';
   if (fault.kind === 'crash') return fault.moves !== true;
+  if (fault.kind === 'clock') return fault.offsetMs === 0 && fault.ratePerMille === 1000;
   return ['partition', 'network', 'pause', 'suspend'].includes(fault.kind);
 }
 

@@ -19,6 +19,12 @@ export interface OwnHostOptions {
   readonly groups: (group: GroupId) => AnyGroupOptions;
 }
 
+interface Running {
+  readonly host: RaftHost;
+  readonly thread: SimulatedThread;
+}
+
+const POLL_US = 50_000;
 const addressOf = (id: NodeId): string => `${id}:7200`;
 
 /** Runs a host with a feature's own groups in a thread of each machine's process, beside the key-value replica. */
@@ -26,7 +32,7 @@ export class OwnHosts {
   readonly groups: readonly GroupId[];
   readonly #run: SimulatedRun;
   readonly #name: string;
-  readonly #running = new Map<NodeId, { readonly host: RaftHost; readonly thread: SimulatedThread }>();
+  readonly #running = new Map<NodeId, Running>();
 
   /** @param name - Names the threads and the data directories. */
   constructor(run: SimulatedRun, name: string, groups: readonly GroupId[]) {
@@ -40,30 +46,50 @@ export class OwnHosts {
   }
 
   start(id: NodeId, process: SimulatedProcess, optionsOf: (thread: SimulatedThread) => OwnHostOptions): void {
-    const { cluster, simulation } = this.#run;
-    const thread = new SimulatedThread(process, this.#name, cluster.machine(id).clock);
+    const thread = new SimulatedThread(process, this.#name, this.#run.cluster.machine(id).clock);
     thread.onKill(() => this.#running.delete(id));
-    thread
-      .run(async () =>
-        this.#running.set(id, { host: await this.#open(id, thread, optionsOf(thread)), thread }),
-      )
-      .catch((error) => simulation.fail(error, `the start of ${thread.name}`));
+    this.#startOn(id, thread, optionsOf);
+  }
+
+  /** Closes a host and opens it with other options, as a deploy does. Its process must not die meanwhile. */
+  async restart(id: NodeId, optionsOf: (thread: SimulatedThread) => OwnHostOptions): Promise<void> {
+    while (!this.#running.has(id)) await this.#run.simulation.sleep(POLL_US);
+    const { host, thread } = this.#running.get(id) as Running;
+    this.#running.delete(id);
+    await thread.run(() => host.close());
+    this.#startOn(id, thread, optionsOf);
   }
 
   /** Calls a replica on its own thread. The call rejects if its process is down, or dies. */
-  call<Result>(id: NodeId, group: GroupId, make: (node: HostedNode) => Promise<Result>): Promise<Result> {
+  call<Result>(
+    id: NodeId,
+    group: GroupId,
+    make: (node: HostedNode, thread: SimulatedThread) => Promise<Result>,
+  ): Promise<Result> {
     const { host, thread } = this.#running.get(id) ?? {};
     const node = host?.nodes.get(group);
     return new Promise((resolve, reject) => {
       const onDown = (): void => reject(new OutcomeUnknown(`${id} is down`));
       if (thread === undefined || node === undefined) return onDown();
       thread.onKill(onDown);
-      thread.run(() => make(node as HostedNode)).then(resolve, reject);
+      thread.run(() => make(node as HostedNode, thread)).then(resolve, reject);
     });
   }
 
   async close(): Promise<void> {
     for (const { host, thread } of this.#running.values()) await thread.run(() => host.close());
+  }
+
+  #startOn(
+    id: NodeId,
+    thread: SimulatedThread,
+    optionsOf: (thread: SimulatedThread) => OwnHostOptions,
+  ): void {
+    thread
+      .run(async () =>
+        this.#running.set(id, { host: await this.#open(id, thread, optionsOf(thread)), thread }),
+      )
+      .catch((error) => this.#run.simulation.fail(error, `the start of ${thread.name}`));
   }
 
   #open(id: NodeId, thread: SimulatedThread, options: OwnHostOptions): Promise<RaftHost> {
@@ -80,15 +106,19 @@ export class OwnHosts {
       }),
       transport: cluster.wiring.transport(thread, clock, id, addressOf(id)),
       initialGroups: this.groups.map((name) => ({ name, members })),
-      groups: (group) => ({
-        raft,
-        snapshots,
-        ...options.groups(group),
-        observer(observation) {
-          if (observation.kind === 'stopped' && observation.error !== null)
-            simulation.fail(observation.error, `the group ${group} on ${id}`);
-        },
-      }),
+      groups(group) {
+        const own = options.groups(group);
+        return {
+          raft,
+          snapshots,
+          ...own,
+          observer(observation) {
+            own.observer?.(observation);
+            if (observation.kind === 'stopped' && observation.error !== null)
+              simulation.fail(observation.error, `the group ${group} on ${id}`);
+          },
+        };
+      },
     });
   }
 }

@@ -1,0 +1,96 @@
+import type { Verdicts } from './verdicts.ts';
+
+/** The process of a worker, or of the holder of a lease. */
+export interface Holder {
+  readonly name: string;
+  isRunning(): boolean;
+  /** Whether the process runs, and has not just resumed. None of its timers is overdue then. */
+  isAwake(): boolean;
+}
+
+/** An attempt or a lease, as the code that uses it sees it. */
+export interface Holding {
+  readonly holder: Holder;
+  readonly signal: () => AbortSignal;
+  /** Whether a listener has been called. It is undefined for code that does not listen to its signal. */
+  hasHeard?: boolean;
+}
+
+export const claimName = (id: string, token: number | undefined): string =>
+  `the claim ${token} of the task ${id}`;
+export const leaseName = (lease: number | null): string => `the lease ${lease}`;
+
+/** Compares the signals of claims and leases with the moment at which the first replica applies their release. */
+export class Holdings {
+  readonly #verdicts: Verdicts;
+  readonly #begun = new Set<string>();
+  readonly #inUse = new Map<string, Holding>();
+  readonly #released = new Set<string>();
+  /** The claims whose task a command has deleted, of which no signal can know. */
+  readonly #deleted = new Set<string>();
+
+  constructor(verdicts: Verdicts) {
+    this.#verdicts = verdicts;
+  }
+
+  /** The holding is in use until the result is disposed of. */
+  use(name: string, holding: Holding): Disposable {
+    this.#verdicts.require('fence-holds', !this.#begun.has(name), () => `${name} was handed out twice`);
+    this.#begun.add(name);
+    this.#inUse.set(name, holding);
+    this.check(name);
+    return { [Symbol.dispose]: () => void this.#inUse.delete(name) };
+  }
+
+  isReleased(name: string): boolean {
+    return this.#released.has(name);
+  }
+
+  onDeleted(name: string): void {
+    this.#deleted.add(name);
+  }
+
+  onReleased(name: string): void {
+    this.#released.add(name);
+    const holding = this.#inUse.get(name);
+    if (holding?.hasHeard !== undefined && holding.holder.isAwake())
+      this.#verdicts.require(
+        'signals-precede',
+        holding.hasHeard,
+        () => `${name} was released before the listener of its signal on ${holding.holder.name} was called`,
+      );
+    this.check(name);
+  }
+
+  /** A holder calls this whenever it continues, because it may have been paused during the release. */
+  check(name: string): void {
+    const holding = this.#inUse.get(name);
+    if (holding === undefined || !this.#released.has(name) || !holding.holder.isRunning()) return;
+    this.#verdicts.require(
+      'signals-precede',
+      hasAborted(holding),
+      () => `${name} was released, but its signal on ${holding.holder.name} has not aborted`,
+    );
+  }
+
+  /** Called when the fence has refused a call. */
+  onRefused(name: string): void {
+    const holding = this.#inUse.get(name);
+    if (holding === undefined) return;
+    this.#verdicts.require(
+      'fence-holds',
+      this.#released.has(name) || this.#deleted.has(name) || hasAborted(holding),
+      () => `a call was refused, although ${name} lasts`,
+    );
+  }
+}
+
+/** Reading `aborted` would change what the return of a task means, whereas `throwIfAborted` does not. */
+function hasAborted({ signal }: Holding): boolean {
+  try {
+    signal().throwIfAborted();
+    return false;
+  } catch {
+    return true;
+  }
+}
