@@ -65,7 +65,7 @@ async function applicationWorld(file: string, problems: string[]): Promise<Chose
     mismatches: (scenario) => findUnsupported(scenario, 'application', given.workers?.length),
     async runner(scenario, playOptions) {
       const played = await playOnApplication(given, scenario, playOptions);
-      const result = ofService(played.result, scenario, options);
+      const result = ofService(played.result, withoutReports(scenario), options);
       shows.set(result, played.show);
       return result;
     },
@@ -135,6 +135,12 @@ function versionSeenFrom(folder: string): string | undefined {
   } catch {
     return undefined;
   }
+}
+
+/** The simulator makes the reports of `cluster.failover` for an application too. Only the settings of processes are the program's own. */
+function withoutReports(scenario: Scenario): Scenario {
+  const { failover, ...cluster } = scenario.cluster;
+  return failover?.disabledPerMille || failover?.withoutLeasesPerMille ? scenario : { ...scenario, cluster };
 }
 
 /** Adds the command that repeats a run, and the settings of the scenario that a service has ignored. */

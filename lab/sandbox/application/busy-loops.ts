@@ -41,5 +41,5 @@ function countStep(thread: SimulatedThread | undefined, what: string, advice: st
 }
 
 function exitWith({ message }: Error): void {
-  withEnvironment(undefined, () => exitFromLoop(`serviceUnderFaults: ${message}`));
+  withEnvironment(undefined, () => exitFromLoop(`kontiki/lab: ${message}`));
 }
