@@ -1,11 +1,11 @@
 import type { Envelope } from '../../src/definition/envelope.ts';
 import { withSandbox } from '../sandbox/sandbox.ts';
 import { observeSources } from '../sandbox/state-machine/observe-sources.ts';
+import { type Gap, undecidedFor } from '../search/gaps.ts';
 import { Budget, GAP_SEARCH_FACTOR } from '../under-faults/budget.ts';
 import { QueryErrors } from '../under-faults/calls/query-errors.ts';
 import type { Call } from '../under-faults/cluster/calls.ts';
 import { generatorsOf } from '../under-faults/definition.ts';
-import { type Gap, undecidedFor } from '../under-faults/gaps.ts';
 import { examineNewInstances } from '../under-faults/instance/new-instances.ts';
 import { QueryWaits, Subject } from '../under-faults/instance/subject.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../under-faults/options.ts';

@@ -1,7 +1,7 @@
 import { parseScenario } from '../parser/parse.ts';
 import type { Scenario } from '../scenario/scenario.ts';
+import type { Gap } from '../search/gaps.ts';
 import { expectationsIn } from '../world/subjects/limits.ts';
-import type { Gap } from './gaps.ts';
 import type { UnderFaultsReport } from './options.ts';
 
 /** The work that a passing test has done, beyond the figures of its report. */

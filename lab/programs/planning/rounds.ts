@@ -1,6 +1,5 @@
-import { inspect } from 'node:util';
+import { type Gap, undecidedFor } from '../../search/gaps.ts';
 import type { FaultName } from '../../search/vocabulary.ts';
-import { TestUndecided } from '../../support/undecided.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { type Call, describeCall } from '../calls.ts';
 import type { RunContext } from '../run-context.ts';
@@ -11,12 +10,6 @@ import { Planner, type Survey } from './planner.ts';
 const FIRST_OF_ROUNDS = 1_000_000;
 /** A full round ends with this many runs of combined faults for each window. */
 const COMBINED_PER_ROUND = 8;
-
-interface FailingCall {
-  /** The name by which the option `gaps` declares the call. */
-  readonly name: string;
-  readonly message: string;
-}
 
 /** The options that decide the number of runs. */
 interface Lengths {
@@ -117,7 +110,7 @@ export class Rounds {
   }
 
   /** Returns each kind of call that failed in the survey, and has succeeded in no run. A job's retries or a `catch` would hide that. */
-  findFailingCalls(): FailingCall[] {
+  findFailingCalls(): Gap[] {
     const working = this.#working;
     // A call that waits until the end of the run is aborted then, which is no failure.
     const failed = this.#surveys.flatMap(({ calls, window }) =>
@@ -129,6 +122,7 @@ export class Rounds {
     return [...examples.values()].map((call) => ({
       name: call.handler ?? call.shape,
       message: `a call never succeeded, even without faults: ${describeCall(call)}`,
+      isByChance: false,
     }));
   }
 
@@ -157,14 +151,7 @@ export class Rounds {
   /** @throws TestUndecided if a call has never succeeded, unless `declared` names it. */
   checkGaps(test: string, seed: number, declared: readonly string[] = []): void {
     const gaps = this.findFailingCalls().filter(({ name }) => !declared.includes(name));
-    if (gaps.length === 0) return;
-    throw new TestUndecided(
-      [
-        `${test} is undecided with seed ${seed}, because it has not tested every call:`,
-        ...gaps.map(({ message }) => `  ${message}`),
-        `If that is intended, add the option gaps: [${gaps.map(({ name }) => inspect(name)).join(', ')}]`,
-      ].join('\n'),
-    );
+    if (gaps.length > 0) throw undecidedFor(test, gaps, seed, [], 'call');
   }
 
   #planWith(number: number, window: Window, faults: readonly PlannedFault[]): RunPlan {

@@ -11,8 +11,8 @@ import {
 } from '../../../src/definition/envelope.ts';
 import { NO_ORIGIN, type Origin } from '../../../src/definition/origin.ts';
 import type { Plan } from '../../../src/definition/plan.ts';
+import type { Gap } from '../../search/gaps.ts';
 import { print, printedAsCall, printingOriginIf } from '../../search/print.ts';
-import type { Gap } from '../gaps.ts';
 import { SKIPPED_IN_ROW_MAX } from '../proposable-commands.ts';
 import { type CallSource, DeferredCall, markAsOld } from './drawn-call.ts';
 import { NotedInputs, noteDrawnInput } from './drawn-inputs.ts';

@@ -1,10 +1,10 @@
 import { asRefusal } from '../../../src/common/apply-outcome.ts';
 import type { Outcome as Answer, Envelope } from '../../../src/definition/envelope.ts';
 import { atSiteOf } from '../../sandbox/call-site.ts';
+import { type Gap, gapAdvice } from '../../search/gaps.ts';
 import { describeQuery, printBriefly } from '../../search/print.ts';
 import type { Outcome } from '../cluster/calls.ts';
 import type { Fault } from '../fault.ts';
-import { type Gap, gapAdvice } from '../gaps.ts';
 
 interface QuerySubject {
   readonly isDefined: boolean;

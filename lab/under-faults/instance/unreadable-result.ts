@@ -1,5 +1,5 @@
+import { gapAdvice } from '../../search/gaps.ts';
 import { FaultFound } from '../fault.ts';
-import { gapAdvice } from '../gaps.ts';
 
 /** A result with a part whose content cannot be read, such as a `WeakMap`. */
 export interface UnreadableResult {

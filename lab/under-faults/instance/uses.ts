@@ -1,6 +1,6 @@
 import type { Use } from '../../sandbox/environment.ts';
+import { gapAdvice } from '../../search/gaps.ts';
 import { FaultFound } from '../fault.ts';
-import { gapAdvice } from '../gaps.ts';
 
 export interface LocatedUse extends Omit<Use, 'locate'> {
   readonly where: string;

@@ -1,7 +1,8 @@
 // Whatever the lab notices fails the test, unless the option `gaps` names it.
+import { inspect } from 'node:util';
 import { TestUndecided } from '../support/undecided.ts';
 
-/** A handler that a test has not exercised. */
+/** A handler or a call that a test has not exercised. */
 export interface Gap {
   /** The name by which the option `gaps` declares it. */
   readonly name: string;
@@ -12,7 +13,7 @@ export interface Gap {
 
 /** Returns the sentence with which a failure ends that the user can declare as intended. */
 export function gapAdvice(names: readonly string[]): string {
-  const list = [...new Set(names)].map((name) => `'${name}'`).join(', ');
+  const list = [...new Set(names)].map((name) => inspect(name)).join(', ');
   return `If that is intended, add the option gaps: [${list}]`;
 }
 
@@ -21,10 +22,11 @@ export function undecidedFor(
   gaps: readonly Gap[],
   seed: number,
   advice: readonly string[] = [],
+  subject: 'handler' | 'call' = 'handler',
 ): TestUndecided {
   return new TestUndecided(
     [
-      `${test} is undecided with seed ${seed}, because it has not tested every handler:`,
+      `${test} is undecided with seed ${seed}, because it has not tested every ${subject}:`,
       ...gaps.map(({ message }) => `  ${message}`),
       ...advice,
       gapAdvice(gaps.map(({ name }) => name)),
