@@ -40,7 +40,7 @@ const templates: ReadonlyMap<string, Template> = new Map<string, Template>([
   [
     'typescript',
     {
-      tests: 'random commands, crashes and partitions, for about ten seconds',
+      tests: 'random commands, crashes and partitions, for up to a minute',
       packages: { zod: '^4.7.4' },
       compiled: {
         scripts: {
