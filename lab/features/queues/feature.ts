@@ -1,12 +1,13 @@
 import type { ScenarioDocument, StepDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
-import { flag, integer, section, size } from '../../scenario/settings.ts';
+import { expecting, flag, integer, section, size } from '../../scenario/settings.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Feature } from '../contract.ts';
 import { conflictsOfOwnHosts, generateFaults } from '../own-hosts/faults.ts';
 import { SimulatedQueues } from './simulated-queues.ts';
 
 const DURATION_MS = 5000;
+const RESTART_OF_ALL: StepDocument = { at: 1800, for: 50, fault: { crash: { on: 'all', power: false } } };
 
 const queues = section({
   workers: integer(1, 8)
@@ -18,6 +19,10 @@ const queues = section({
     .default(false)
     .describe('Until the faults end, some hosts start with code that lacks the queue.'),
 })
+  .refine(
+    (given) => !given.shortage || given['command-size'] === undefined,
+    expecting('`command-size` only without `shortage`'),
+  )
   .transform(({ 'command-size': commandBytes, ...others }) => ({ ...others, commandBytes }))
   .optional()
   .describe(
@@ -57,13 +62,18 @@ function generateAlone(random: SimulatedRandom): ScenarioDocument {
     { shortage: true },
     { 'command-size': pick(random, ['1KiB', '4KiB']) },
   ]);
+  const deploys = random.chance(200);
   return {
     name: 'queues',
     cluster: {
       replicas: 3,
       'election-timeout': '150ms..300ms',
       heartbeat: '50ms',
-      snapshots: { entries: pick(random, [40, 100, 1000]), 'keep-entries': pick(random, [0, 10]) },
+      // The snapshots of a full heap would take most of the run's real time.
+      snapshots: {
+        entries: pick(random, 'shortage' in limit ? [1000] : [40, 100, 1000]),
+        'keep-entries': pick(random, [0, 10]),
+      },
     },
     network: random.chance(500) ? { latency: '1ms..10ms' } : {},
     disk: {},
@@ -71,11 +81,12 @@ function generateAlone(random: SimulatedRandom): ScenarioDocument {
       clients: 1,
       'operations-per-second': 5,
       keys: 1,
-      queues: { workers: random.integer(1, 6), ...limit, ...(random.chance(200) ? { deploys: true } : {}) },
+      queues: { workers: random.integer(1, 6), ...limit, ...(deploys && { deploys }) },
     },
     duration: DURATION_MS / 1000,
     timeline: [
-      ...generateFaults(random, random.integer(600, 3000), DURATION_MS),
+      ...(deploys ? [RESTART_OF_ALL] : []),
+      ...generateFaults(random, random.integer(deploys ? 2000 : 600, 3000), DURATION_MS),
       ...(random.chance(300) ? [generateDateStep(random)] : []),
     ],
     expect: {},

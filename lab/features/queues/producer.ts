@@ -11,7 +11,7 @@ const PAUSE = { fromUs: 1000, toUs: 250_000 };
 /** Some tasks share these ids, so that `add` meets waiting, running and dead ones. */
 const IDS = ['k1', 'k2', 'k3'];
 export const DELAY_MS_MAX = 1500;
-const BALLAST_BYTES = 30_000;
+const BALLAST_BYTES = 400_000;
 /** A task may take a quarter of `commandBytesMax`, and its other fields take less than this. */
 const FIELDS_BYTES = 240;
 

@@ -20,8 +20,8 @@ import { describe, QueueHistory } from './queue-history.ts';
 import { Verdicts } from './verdicts.ts';
 import { GROUP, WorkerProcesses } from './worker-processes.ts';
 
-/** About ten rows of ballast fill this heap. */
-const SMALL_HEAP_BYTES = BASE_BYTES + 2 ** 20;
+/** The guard ignores a state below 4 MiB, which is about the capacity of this heap. */
+const SMALL_HEAP_BYTES = BASE_BYTES + 10 * 2 ** 20;
 const DRAINS_WITHIN_MS = 45_000;
 const RETRY_WAITS_MS_MAX = 300_000;
 const POLL_MS = 100;
@@ -108,7 +108,9 @@ export class SimulatedQueues implements Extension {
   #optionsOf(id: NodeId): OwnHostOptions {
     const { depot, history, healed } = this.#shared;
     const { deploys, shortage, commandBytes } = this.#spec;
-    const lacksQueue = deploys && !healed.aborted && this.#random.chance(400);
+    // A leader that lacks the queue matters most once tasks are running.
+    const perMille = history.tasks.size === 0 ? 200 : 600;
+    const lacksQueue = deploys && !healed.aborted && this.#random.chance(perMille);
     if (lacksQueue) this.#withoutQueue.add(id);
     else this.#withoutQueue.delete(id);
     const stateMachine = (lacksQueue ? depotWithoutQueue : depot).create();

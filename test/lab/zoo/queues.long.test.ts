@@ -13,6 +13,8 @@ const cases = [
   ['renewal-keeps-half-the-lease', 'signals-precede', /was released/],
   ['lost-lease-spares-its-tasks', 'signals-precede', /^the claim .* was released/],
   ['ended-lease-keeps-its-tasks', 'backlog-drains', /^the running task .* is left/],
+  ['shortage-stops-workers', 'backlog-drains', /is left/],
+  ['leader-without-the-queue-ends-its-leases', 'backlog-drains', /^the running task .* is left/],
   ['claim-takes-the-token-of-its-lease', 'tokens-rise', /but an earlier one had/],
 ] as const;
 

@@ -53,6 +53,20 @@ export const queueMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'shortage-stops-workers',
+    description: 'A shortage of memory refuses the calls of workers like any other.',
+    file: 'src/definition/writes/draft.js',
+    edits: [{ find: 'isNeededInShortage(call)', plant: 'false' }],
+  },
+  {
+    ...common,
+    name: 'leader-without-the-queue-ends-its-leases',
+    description: "A leader whose code lacks a queue ends a worker's lease without releasing its tasks.",
+    file: HOLDERS,
+    edits: [{ find: 'this.#parts.database.store(queue)?.size', plant: 'false' }],
+  },
+  {
+    ...common,
     name: 'claim-takes-the-token-of-its-lease',
     description: 'All claims of a worker have one token, which may be below that of an earlier attempt.',
     file: HOLDERS,
