@@ -167,7 +167,9 @@ export class QueueWorker {
     const { signal } = lease;
     for (let failures = 0, sizeMax = TASKS_PER_ROUND; !lease.hasEnded; failures += 1) {
       const reports = this.#reports.slice(0, sizeMax);
-      const round: Round = [lease.id, number, Math.min(this.#free, sizeMax), reports];
+      // One report and one claim can be too large together, although each fits into an entry.
+      const freeMax = sizeMax === 1 ? 1 - reports.length : sizeMax;
+      const round: Round = [lease.id, number, Math.min(this.#free, freeMax), reports];
       const sentAt = this.#clock.now();
       try {
         const [, taken, rows] = await this.#keeper.send<RoundAnswer>([ORIGINAL_FORMAT, this.#name, round], {

@@ -202,3 +202,19 @@ it('a long error does not make a task too large for its retry under a small `com
     expect(errors).toEqual([expect.stringMatching(/^é{50,199}$/)]);
     expect(await bound.tasks()).toEqual([]);
   }));
+
+it('a worker whose report and claim are too large together sends them apart', () =>
+  play(office({ retryMs: 1, attemptsMax: 3 }), async ({ cluster, client, work }) => {
+    await cluster.close();
+    await cluster.startAll(() => ({ commandBytesMax: 1024 }));
+    const bound = machine.bind(cluster.follower);
+    // A row of such a size leaves its entry a little room after a report, so that the round also claims.
+    for (const length of [0, 20, 40, 60, 80]) {
+      await bound.add([length, { id: `small${length}` }]);
+      await bound.add([300, { id: `large${length}`.padEnd(60, '-') }]);
+    }
+    work(await client(), ({ payload }) => Promise.reject(new Error('x'.repeat(payload))));
+    await cluster.sleep(10_000);
+    const tasks = await bound.tasks();
+    expect(tasks.map(({ state, attempts }) => [state, attempts])).toEqual(Array(10).fill(['dead', 3]));
+  }));
