@@ -1,4 +1,4 @@
-import { fork } from 'node:child_process';
+import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -19,7 +19,7 @@ it.skipIf(process.platform === 'win32')(
     const previous = await releaseFolder(previousRelease, context);
     vi.stubEnv('UPGRADE_BUILD', CURRENT);
     onTestFinished(() => void vi.unstubAllEnvs());
-    const { machine } = await import('./office.mjs');
+    const { machine } = await import(new URL('office.mjs', import.meta.url).href);
     const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a', 'b', 'c')];
     const kontiki = commandsFor(endpoints);
     const launch = async (build: string, place: object) => {
@@ -35,7 +35,7 @@ it.skipIf(process.platform === 'win32')(
       await once(child, 'message');
       return child;
     };
-    const stop = async (child) => {
+    const stop = async (child: ChildProcess) => {
       child.send('stop');
       expect(await once(child, 'exit')).toEqual([0, null]);
     };
@@ -91,11 +91,11 @@ it.skipIf(process.platform === 'win32')(
 
     for (const [at, id] of ['a', 'b', 'c'].entries()) {
       await add();
-      await Promise.all([restart(id), stop(workers[at % 2])]);
+      await Promise.all([restart(id), stop(workers[at % 2] as ChildProcess)]);
       workers[at % 2] = await startWorker();
     }
     await drained();
-    const sent = await office.sent();
+    const sent: Record<'times' | 'attempts' | 'token', number>[] = await office.sent();
     expect([added, await office.left(), sent.filter(({ times }) => times !== 1)]).toEqual([TASKS, 0, []]);
     for (const batch of [2, 3])
       expect(sent.slice(batch * BATCH, (batch + 1) * BATCH).some(({ attempts }) => attempts > 1)).toBe(true);
