@@ -1,6 +1,7 @@
 import { CommandFailed } from '../../common/errors.ts';
 import { LEASE_LIMITS } from '../../common/leases/limits.ts';
 import { isIntegerIn } from '../../raft/option-validation.ts';
+import { asData } from '../data.ts';
 import { NAME_PATTERN } from '../envelope.ts';
 import type { CallMeta } from '../handler-meta.ts';
 import type { Origin } from '../origin.ts';
@@ -87,7 +88,7 @@ export class LeaseTable {
   }
 
   put(lease: LeaseRow): void {
-    this.#rows.put(lease, this.#database.undo);
+    this.#rows.put(asData(lease, LEASES_TABLE), this.#database.undo);
   }
 
   /** If the release throws, the caller undoes all of this, and the lease's timer tries again. */

@@ -5,7 +5,7 @@ import type { Encoded } from '../tables/row-writer.ts';
 import { PREFIX_END, sortKey } from '../tables/sort-key.ts';
 import { SUSPECT } from './lanes.ts';
 import { type Report, type Round, type RoundAnswer, storedError } from './protocol.ts';
-import type { TaskRow } from './task-row.ts';
+import { type TaskRow, without } from './task-row.ts';
 import type { Leader, TaskTable } from './task-table.ts';
 import { type Due, found, LANES } from './waiting-tasks.ts';
 
@@ -78,7 +78,7 @@ export class QueueEntry {
     } else if (task.state !== 'running') return;
     else if (outcome === false)
       this.#write({ ...task, state: 'waiting', attempts: Math.max(0, task.attempts - 1) });
-    else this.#fail({ ...task, losses: undefined }, outcome);
+    else this.#fail(without('losses', task), outcome);
   }
 
   /** Takes the tasks in the order in which they became due. The claim counts the attempt, because its worker may never report. */

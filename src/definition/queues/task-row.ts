@@ -47,6 +47,11 @@ export function flawOf(row: Partial<TaskRow>): readonly [field: string, expected
   return claim === undefined || isClaim(claim) ? null : ['claim', 'a list of three integers'];
 }
 
+/** A field that is set to `undefined` would be stored, and would show in an export. */
+export function without(field: 'losses' | 'claim', { [field]: _, ...rest }: TaskRow): TaskRow {
+  return rest;
+}
+
 const A_COUNT = 'an integer that is not negative';
 const A_DATE = 'a date in milliseconds';
 

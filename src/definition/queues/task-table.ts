@@ -11,7 +11,7 @@ import type { Encoded } from '../tables/row-writer.ts';
 import type { Store } from '../tables/store.ts';
 import type { AddOptions, Queue, QueueSettings } from './declaration.ts';
 import { FailedAttempts } from './failed-attempts.ts';
-import { A_NAME, flawOf, isName, type TaskRow } from './task-row.ts';
+import { A_NAME, flawOf, isName, type TaskRow, without } from './task-row.ts';
 import { WaitingTasks } from './waiting-tasks.ts';
 
 /** What a queue needs from the leader that runs a handler or a migration. */
@@ -121,7 +121,7 @@ export class TaskTable {
     const stored = row.state === 'running' ? this.get(row.id) : undefined;
     const isClaimed = stored?.state === 'running' && String(stored.claim) === String(row.claim);
     const encoded = store.encode(
-      row.state === 'running' && !isClaimed ? { ...row, state: 'waiting', claim: undefined } : row,
+      row.state === 'running' && !isClaimed ? { ...without('claim', row), state: 'waiting' } : row,
     );
     const bytesMax = Math.min(TASK_BYTES_MAX, Math.floor(this.#parts.leader().entryBytesMax / 4));
     if (encoded.length <= bytesMax + (row.claim === undefined ? 0 : ATTEMPT_BYTES)) return encoded;
