@@ -34,7 +34,6 @@ export {
   ValueRefused,
 } from './common/errors.ts';
 export { decodeItems, encodeItems, type ItemOptions } from './common/items/items.ts';
-export type { Lease } from './common/leases/held-lease.ts';
 export { LeaseLost } from './common/leases/lease-lost.ts';
 export type { MembershipOptions, RequestedChange, RequestedMember } from './common/requests/membership.ts';
 export type { ReadConsistency, ReadOptions } from './common/requests/read-options.ts';
@@ -79,6 +78,7 @@ export type { ReadonlyTables, Tables } from './definition/db.ts';
 export { type Definition, defineStateMachine, type Handlers } from './definition/define.ts';
 export type { DefinedCall } from './definition/envelope.ts';
 export type { HandlerMeta } from './definition/handler-meta.ts';
+export type { Lease } from './definition/leases/hold-lease.ts';
 export type { Task } from './definition/queues/attempt.ts';
 export { type Queue, type QueueDeclaration, queue } from './definition/queues/declaration.ts';
 export type { TaskRow } from './definition/queues/task-row.ts';

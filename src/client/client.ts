@@ -57,6 +57,8 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   readonly #dispatcher: Dispatcher;
   readonly #session: ManagedSession<Result>;
   readonly #streams: RemoteStreams;
+  /** Ends the workers and the leases of a definition, whose timers would keep the process alive. */
+  readonly #beforeClose = new Set<() => Promise<void>>();
   #pendingCalls = 0;
   #closing: Promise<void> | null = null;
 
@@ -65,7 +67,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     const dispatcher = new Dispatcher(settings.members, settings, timeoutMs);
     const onEnded = this.#onEnded;
     this.#settings = settings;
-    giveHome(this, { clock: settings.clock, random: settings.random });
+    giveHome(this, { clock: settings.clock, random: settings.random, beforeClose: this.#beforeClose });
     this.#dispatcher = dispatcher;
     (settings as InternalSettings)[ROUTE_READER]?.(() => dispatcher.cluster.routeToLeader);
     this.#session = new ManagedSession(dispatcher, codecs.result, timeoutMs, onEnded);
@@ -189,6 +191,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
       this.#dispatcher.close();
       return ending;
     });
+    for (const end of this.#beforeClose) void end();
     return this.#closing;
   }
 

@@ -97,7 +97,7 @@ export class Holders {
     if (lease === undefined) throw fenced('lease');
     if (lease.queue !== queue) throw malformedCall();
     const putLease = (row: LeaseRow): void => this.#leases.put(row);
-    const entry = new QueueEntry(this.queues.get(queue) as TaskTable, this.#parts.leader());
+    const entry = new QueueEntry(this.queues.get(queue) as TaskTable, this.#parts.leader().newStamp());
     return entry.round(input, { lease, group, token: this.tokens.of(meta), putLease });
   }
 
@@ -105,7 +105,7 @@ export class Holders {
   #release({ id, queue, hasHandler }: LeaseRow, meta: CallMeta): boolean {
     if (queue !== undefined) {
       const table = this.queues.get(queue);
-      if (table !== undefined) return new QueueEntry(table, this.#parts.leader()).release(id);
+      if (table !== undefined) return new QueueEntry(table, this.#parts.leader().newStamp()).release(id);
       if (this.#parts.database.store(queue)?.size) throw new Error(lacksQueue(queue));
     } else if (this.#plan.leaseEnded !== undefined) this.#runLeaseEnded(id, meta);
     else if (hasHandler)

@@ -70,6 +70,8 @@ export class RaftNode<Command, Result, Query, Answer>
   readonly #parts: NodeParts<Command, Result, Query, Answer>;
   readonly #counters = newCounters();
   readonly #reporter: EventReporter;
+  /** Ends the workers and the leases of a definition, whose timers would keep the process alive. */
+  readonly #beforeClose = new Set<() => Promise<void>>();
   readonly #leaderWait: LeaderWait;
   /** Serves `kontiki/client` connections. Null unless the `serveClients` option is set. */
   readonly #clients: ClientService | null;
@@ -127,7 +129,8 @@ export class RaftNode<Command, Result, Query, Answer>
     this.#parts = new NodeParts(options, raft, (name, event) => this.#onEvent(name, event));
     if (options.commandBytesMax !== undefined) commandLimits.set(this, options.commandBytesMax);
     weightLimits.set(this, this.#parts.weights);
-    giveHome(this, { clock: this.#parts.clock, random: this.#parts.settings.random, logger });
+    const { clock, settings } = this.#parts;
+    giveHome(this, { clock, random: settings.random, logger, beforeClose: this.#beforeClose });
     this.#leaderWait = new LeaderWait(this.#reporter.internal, this.#parts.replica, this.#parts.clock);
     const clients =
       options.serveClients === true ? new ClientService(new ServingNode(this, this.#parts, options)) : null;
@@ -455,7 +458,9 @@ export class RaftNode<Command, Result, Query, Answer>
   close(): Promise<void> {
     hostingOf(this.#options)?.onClosing();
     this.#parts.sessions.stamps.catchUp();
-    return this.#parts.lifecycle.close();
+    const closed = this.#parts.lifecycle.close();
+    for (const end of this.#beforeClose) void end();
+    return closed;
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -18,6 +18,11 @@ export function codeOf(thrown: unknown): string | null {
   return typeof code === 'string' ? code : null;
 }
 
+/** Returns the `cause` of a thrown value, or undefined if it has none. */
+export function causeOf(thrown: unknown): unknown {
+  return attempt(() => Object(thrown).cause ?? undefined);
+}
+
 /** Like `instanceof`, but false for a value whose prototype cannot be read. */
 export function isInstance<T>(thrown: unknown, type: abstract new (...args: never[]) => T): thrown is T {
   return attempt(() => thrown instanceof type) === true;

@@ -6,11 +6,14 @@ import {
   defineStateMachine,
   type HandlerMeta,
   type Handlers,
+  type Lease,
+  queue,
   type RaftHost,
   RaftNode,
   type ReadonlyTables,
   stream,
   type Tables,
+  type Task,
   table,
   unique,
   type Watch,
@@ -347,5 +350,19 @@ it('a watch has the input of its query, and a readonly result', () => {
     desk.booking.watch('b1', { consistency: 'local' });
     // @ts-expect-error A command cannot be watched.
     desk.cancel.watch('b1');
+  });
+});
+
+it('a function with a parameter of the type `Task` or `Lease` can bind it', () => {
+  const office = defineStateMachine({
+    tables: { mail: queue<string>() },
+    commands: { confirm: (_db, receipt: string) => receipt.length },
+  });
+  const send = (task: Task<string>): Promise<number> => office.bind(task).confirm(task.payload);
+  const hold = (lease: Lease): Promise<number> => office.bind(lease).confirm('', { timeoutMs: 1 });
+  void (async (client: ReturnType<typeof connect>) => {
+    await office.bind(client).mail.work(send);
+    await hold(await office.lease(client));
+    await office.bind(client).mail.work((task) => office.bind(task).confirm('', { priority: 'high' }));
   });
 });

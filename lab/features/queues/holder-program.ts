@@ -1,4 +1,4 @@
-import type { CallTarget, FencedCalls } from '../../../src/definition/call-target.ts';
+import type { CallTarget } from '../../../src/definition/call-target.ts';
 import type { Task } from '../../../src/definition/queues/attempt.ts';
 import { sleep } from '../../../src/platform/timer.ts';
 import { pick } from '../../generators/families.ts';
@@ -84,8 +84,8 @@ export class HolderProgram {
     }
   }
 
-  /** An attempt treats its signal in one of the four ways that the reference distinguishes. */
-  async #attempt(task: Task<Job> & FencedCalls): Promise<void> {
+  /** An attempt treats its signal in one of four ways, two of which return early after an abort. */
+  async #attempt(task: Task<Job>): Promise<void> {
     const { depot, holdings, healed } = this.#shared;
     const { id, token } = task;
     const random = this.#random;
@@ -102,7 +102,7 @@ export class HolderProgram {
     await this.#end(task, name);
   }
 
-  async #end(task: Task<Job> & FencedCalls, name: string): Promise<void> {
+  async #end(task: Task<Job>, name: string): Promise<void> {
     const { depot, history, healed } = this.#shared;
     const { kill } = this.#process;
     const { token, payload } = task;

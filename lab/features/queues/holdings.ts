@@ -85,12 +85,4 @@ export class Holdings {
   }
 }
 
-/** Reading `aborted` would change what the return of a task means, whereas `throwIfAborted` does not. */
-function hasAborted({ signal }: Holding): boolean {
-  try {
-    signal().throwIfAborted();
-    return false;
-  } catch {
-    return true;
-  }
-}
+const hasAborted = ({ signal }: Holding): boolean => signal().aborted;

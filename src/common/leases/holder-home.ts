@@ -8,7 +8,7 @@ export interface HolderHome {
   readonly random: Random;
   /** Without a logger, problems become process warnings. */
   readonly logger?: PlainLogger | undefined;
-  /** A service awaits these functions before it closes its clients. They never reject. */
+  /** `close` calls these functions, which never reject. Only a service awaits them before it closes its clients. */
   readonly beforeClose?: Set<() => Promise<void>> | undefined;
 }
 

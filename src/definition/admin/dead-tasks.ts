@@ -46,14 +46,10 @@ export function surveyDeadTasks(queues: Queues, selection: DeadTasks): Iterable<
 }
 
 /** Retries or deletes the matching tasks among the next dead ones. The caller is within `Database.atomically`. */
-export function changeDeadTasks(
-  queues: Queues,
-  batch: TaskBatch,
-  { entryBytesMax }: { readonly entryBytesMax: number },
-): ChangedTasks {
+export function changeDeadTasks(queues: Queues, batch: TaskBatch): ChangedTasks {
   const queue = queueOf(queues, batch);
   const entries = queue.store.treeOf('state').entries(...rangeOf(batch, batch.after));
-  const { step, isLast } = stepOf(entries, Math.min(STEP.bytesMax, entryBytesMax / 4));
+  const { step, isLast } = stepOf(entries, Math.min(STEP.bytesMax, queue.entryBytesMax / 4));
   const counts = { changed: 0, skipped: 0 };
   for (const [entry, row] of step) {
     const [key, { task }] = [entry.slice(DEAD.length), found(row as Encoded)];

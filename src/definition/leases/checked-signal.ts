@@ -4,8 +4,6 @@
  */
 export class CheckedSignal {
   readonly signal: AbortSignal;
-  /** Whether the holder can know of an abort without throwing its reason. */
-  isWatched = false;
   readonly #controller = new AbortController();
 
   /** @param check - Calls `abort` if the deadline has passed. */
@@ -13,24 +11,15 @@ export class CheckedSignal {
     const { signal } = this.#controller;
     const read = (name: 'aborted' | 'reason') => (): unknown => {
       check();
-      this.isWatched = true;
       return Reflect.get(AbortSignal.prototype, name, signal);
     };
     const throwIfAborted = (): void => {
-      check();
-      if (Reflect.get(AbortSignal.prototype, 'aborted', signal)) throw signal.reason;
-    };
-    const addEventListener: AbortSignal['addEventListener'] = (
-      ...given: Parameters<EventTarget['addEventListener']>
-    ) => {
-      this.isWatched = true;
-      EventTarget.prototype.addEventListener.apply(signal, given);
+      if (signal.aborted) throw signal.reason;
     };
     this.signal = Object.defineProperties(signal, {
       aborted: { get: read('aborted') },
       reason: { get: read('reason') },
       throwIfAborted: { value: throwIfAborted },
-      addEventListener: { value: addEventListener },
     });
   }
 

@@ -2,6 +2,26 @@ import type { CallTarget, FencedCalls } from '../call-target.ts';
 import { type DefinedCall, type Envelope, originOf, withOrigin } from '../envelope.ts';
 import type { Origin } from '../origin.ts';
 
+/** What a lease or a task stands in front of. */
+export interface Fence {
+  readonly kind: 'lease' | 'task';
+  readonly target: CallTarget;
+  /** Only a lease has this. */
+  readonly signal?: AbortSignal;
+}
+
+/** This symbol is registered, because a program can hold two copies of the library. */
+const FENCE = Symbol.for('kontiki.fence');
+
+export function markFenced<Holder extends FencedCalls>(holder: Holder, fence: Fence): Holder {
+  return Object.defineProperty(holder, FENCE, { value: fence });
+}
+
+/** Returns undefined for a target that is neither a lease nor a task. A call has room for one of each, so two of a kind cannot nest. */
+export function fenceOf(target: CallTarget): Fence | undefined {
+  return Reflect.get(target, FENCE);
+}
+
 /**
  * Returns the methods of a lease or a task as a target. Its commands carry the fence, which the leader checks in the entry that runs
  * them. Only that check makes them safe. The one here saves an entry, and covers the queries too.

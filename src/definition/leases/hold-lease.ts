@@ -1,6 +1,5 @@
 import { InvalidOptions } from '../../common/errors.ts';
-import type { Lease } from '../../common/leases/held-lease.ts';
-import { giveHome } from '../../common/leases/holder-home.ts';
+import type { Lease as GrantedLease } from '../../common/leases/held-lease.ts';
 import { DEFAULT_TTL_MS, LEASE_LIMITS } from '../../common/leases/limits.ts';
 import type { RequestOptions } from '../../common/requests/request.ts';
 import { onAbort } from '../../platform/on-abort.ts';
@@ -9,8 +8,11 @@ import { type CallTarget, checkTarget, type FencedCalls } from '../call-target.t
 import type { Plan } from '../plan.ts';
 import { CheckedSignal } from './checked-signal.ts';
 import { DefinitionKeeper } from './definition-keeper.ts';
-import { fencedCalls } from './fenced-calls.ts';
+import { fencedCalls, fenceOf, markFenced } from './fenced-calls.ts';
 import { fenced } from './protocol.ts';
+
+/** A lease of a definition. Pass it to `bind`, and the calls are refused once it has ended. */
+export interface Lease extends GrantedLease, FencedCalls {}
 
 /** The options of a definition's `lease`. `timeoutMs` and `signal` limit only the wait for the grant. */
 export interface LeaseOptions extends RequestOptions {
@@ -27,12 +29,13 @@ const leaseOptions: OptionTable<LeaseOptions> = {
 };
 
 /** Resolves with a lease that is renewed until it ends, and that is a target for `bind`. */
-export async function holdLease(
-  plan: Plan,
-  target: CallTarget,
-  options: LeaseOptions = {},
-): Promise<Lease & FencedCalls> {
+export async function holdLease(plan: Plan, target: CallTarget, options: LeaseOptions = {}): Promise<Lease> {
   checkTarget('lease', target);
+  const fence = fenceOf(target);
+  if (fence !== undefined)
+    throw new TypeError(
+      `lease: expected a node, a client, or the machine() of a service, but found a ${fence.kind}`,
+    );
   const problems = validateOptions(options, leaseOptions);
   if (plan.replicate === 'commands') problems.push("lease: it needs `replicate: 'writes'`");
   if (problems.length > 0) throw new InvalidOptions(problems);
@@ -56,7 +59,5 @@ export async function holdLease(
     [Symbol.asyncDispose]: () => held[Symbol.asyncDispose](),
     ...fencedCalls(target, { lease: id }, () => (signal.aborted ? fenced('lease', signal.reason) : null)),
   };
-  // A service would keep a keeper that is made for this lease for as long as it runs.
-  giveHome(lease, { ...keeper.home, beforeClose: undefined });
-  return lease;
+  return markFenced(lease, { kind: 'lease', target, signal });
 }

@@ -1,16 +1,16 @@
 import type { HeldLease } from '../../common/leases/held-lease.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { messageOf } from '../../platform/thrown-value.ts';
+import { causeOf, messageOf } from '../../platform/thrown-value.ts';
 import { Timer } from '../../platform/timer.ts';
 import type { CallTarget, FencedCalls } from '../call-target.ts';
 import { CheckedSignal } from '../leases/checked-signal.ts';
-import { fencedCalls } from '../leases/fenced-calls.ts';
+import { fencedCalls, markFenced } from '../leases/fenced-calls.ts';
 import { fenced } from '../leases/protocol.ts';
 import { type Report, storedError } from './protocol.ts';
 import type { TaskRow } from './task-row.ts';
 
 /** One attempt at a task. Pass it to `bind`, and the calls are refused once the attempt is over. */
-export interface Task<Payload = unknown> {
+export interface Task<Payload = unknown> extends FencedCalls {
   /** The id is equal in all attempts, so it serves as an idempotency key. */
   readonly id: string;
   readonly payload: Payload;
@@ -23,7 +23,7 @@ export interface Task<Payload = unknown> {
   readonly signal: AbortSignal;
 }
 
-export type TaskHandler = (task: Task & FencedCalls) => unknown;
+export type TaskHandler = (task: Task) => unknown;
 
 /** What all attempts of one worker share. */
 export interface AttemptContext {
@@ -32,6 +32,8 @@ export interface AttemptContext {
   readonly clock: Clock;
   readonly timeoutMs: number;
   readonly handler: TaskHandler;
+  /** Closes the worker if it works through a lease whose deadline has passed. */
+  checkHolder(): void;
   /** Called once for each attempt. The report is null if the end of the lease has already failed the attempt. */
   onEnded(attempt: Attempt, report: Report | null): void;
   onFailed(row: TaskRow, error: unknown): void;
@@ -60,15 +62,16 @@ export class Attempt {
   }
 
   /**
-   * A handler that watches its signal may return early because of it. So after an abort, its return is no success. Running such a
-   * task again is allowed, whereas deleting an unfinished one would lose it.
+   * A handler that has taken its signal may return early because of it. So after an abort, its return is no success. Running such a
+   * task again is allowed, whereas deleting an unfinished one would lose it. How the handler uses the signal cannot be observed,
+   * because `AbortSignal.any` calls none of its methods.
    */
   async run(): Promise<void> {
     const { handler, timeoutMs } = this.#context;
     this.#timer.start(timeoutMs, () => this.#timeOut());
     try {
       await handler(this.#task());
-      if (this.#interruption !== null && this.#checked?.isWatched) this.#fail(this.#interruption.reason);
+      if (this.#interruption !== null && this.#checked !== null) this.#fail(this.#interruption.reason);
       else this.#end(true);
     } catch (error) {
       this.#fail(error);
@@ -81,7 +84,7 @@ export class Attempt {
     this.#checked?.abort(reason);
   }
 
-  #task(): Task & FencedCalls {
+  #task(): Task {
     const { id, payload, group, attempts } = this.#row;
     const { target, queue } = this.#context;
     const signal = (): AbortSignal => this.#signal();
@@ -99,7 +102,8 @@ export class Attempt {
         return signal();
       },
     };
-    return Object.assign(task, fencedCalls(target, { task: [queue, id, this.#token] }, refusal));
+    const calls = fencedCalls(target, { task: [queue, id, this.#token] }, refusal);
+    return markFenced(Object.assign(task, calls), { kind: 'task', target });
   }
 
   #signal(): AbortSignal {
@@ -113,6 +117,7 @@ export class Attempt {
   #checkDeadlines(): void {
     if (this.#isOver) return;
     this.lease.endIfLate();
+    this.#context.checkHolder();
     if (this.#context.clock.now() >= this.#deadline) this.#timeOut();
   }
 
@@ -133,7 +138,7 @@ export class Attempt {
     if (kind === 'closed' || kind === 'lost') this.#end(kind === 'closed' ? false : null);
     else {
       this.#context.onFailed(this.#row, error);
-      this.#end(storedError(messageOf(error)));
+      this.#end(storedError(describeFailure(error)));
     }
   }
 
@@ -143,4 +148,11 @@ export class Attempt {
     this.#timer.stop();
     this.#context.onEnded(this, outcome === null ? null : [this.#row.id, this.#token, outcome]);
   }
+}
+
+/** The message of a failed `fetch` is only "fetch failed", and its cause says why. */
+function describeFailure(error: unknown): string {
+  const [message, cause] = [messageOf(error), causeOf(error)];
+  const detail = cause === undefined ? '' : messageOf(cause);
+  return message.includes(detail) ? message : `${message}: ${detail}`;
 }

@@ -5,14 +5,14 @@ import type { Encoded } from '../tables/row-writer.ts';
 import { PREFIX_END, sortKey } from '../tables/sort-key.ts';
 import { SUSPECT } from './lanes.ts';
 import { type Report, type Round, type RoundAnswer, storedError } from './protocol.ts';
-import { type TaskRow, without } from './task-row.ts';
-import type { Leader, TaskTable } from './task-table.ts';
+import { NO_LEASE, type TaskRow, without } from './task-row.ts';
+import type { TaskTable } from './task-table.ts';
 import { type Due, found, LANES } from './waiting-tasks.ts';
 
 /** An entry takes no further task once it has grown by this much, or by a quarter of its limit. */
 const ENTRY_BYTES = 256 * 1024;
-/** What an entry needs for a task besides its row and its key. */
-const WRITE_BYTES = 32;
+/** What a task counts for besides its row and its key. This exceeds its bytes, because even a deletion adds to the entry's weight. */
+const WRITE_BYTES = 128;
 const LOST = 'its worker was lost';
 
 /** The parts of a round that the leader has checked. */
@@ -41,11 +41,11 @@ export class QueueEntry {
   #bytesLeft: number;
   #failures = 0;
 
-  constructor(table: TaskTable, leader: Leader) {
+  constructor(table: TaskTable, stamp: Stamp) {
     this.#table = table;
-    this.#stamp = leader.newStamp();
-    this.#rowBytesMax = Math.floor(leader.entryBytesMax / 3);
-    this.#bytesLeft = Math.min(ENTRY_BYTES, leader.entryBytesMax / 4);
+    this.#stamp = stamp;
+    this.#rowBytesMax = Math.floor(table.entryBytesMax / 3);
+    this.#bytesLeft = Math.min(ENTRY_BYTES, table.entryBytesMax / 4);
   }
 
   round([, round, free, reports]: Round, caller: Caller): RoundAnswer {
@@ -68,10 +68,11 @@ export class QueueEntry {
     }
   }
 
-  /** A success counts even after its lease has ended, unless the task has been claimed again. */
+  /** A success counts even after its lease has ended, unless the task has been claimed again, or stopped by a `put`. */
   #report([id, token, outcome]: Report, { group }: Caller): void {
     const task = this.#table.get(id);
-    if (task?.claim?.[0] !== token || (group !== undefined && task.group !== group)) return;
+    if (task?.claim?.[0] !== token || task.claim[1] === NO_LEASE) return;
+    if (group !== undefined && task.group !== group) return;
     if (outcome === true) {
       this.#table.delete(id);
       this.#bytesLeft -= WRITE_BYTES + Buffer.byteLength(id);
@@ -102,10 +103,10 @@ export class QueueEntry {
     return rows;
   }
 
-  /** Returns null for a task that a leader with a larger `commandBytesMax` has stored, and that would block the queue now. */
+  /** Returns null for a task that a leader with larger limits has stored, and that would block the queue now. */
   #start({ task, bytes }: Due, claim: TaskRow['claim']): Encoded | null {
     if (bytes > this.#rowBytesMax) {
-      const error = 'the task is too large for commandBytesMax';
+      const error = 'the task is too large for commandBytesMax or requestWeightMax';
       this.#table.failures.add(task, error, true);
       this.#write({ ...task, state: 'dead', error });
       return null;

@@ -24,6 +24,9 @@ export interface TaskRow<Payload = unknown> {
   claim?: readonly [token: number, lease: number, round: number] | undefined;
 }
 
+/** The lease in a claim that a `put` has ended. No report counts for such a claim. */
+export const NO_LEASE = 0;
+
 /** The limit on the length of an id, and of the name of a group. */
 export const NAME_LENGTH_MAX = 255;
 export const A_NAME = `a string of 1 to ${NAME_LENGTH_MAX} characters`;

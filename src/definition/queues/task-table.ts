@@ -11,7 +11,7 @@ import type { Encoded } from '../tables/row-writer.ts';
 import type { Store } from '../tables/store.ts';
 import type { AddOptions, Queue, QueueSettings } from './declaration.ts';
 import { FailedAttempts } from './failed-attempts.ts';
-import { A_NAME, flawOf, isName, type TaskRow, without } from './task-row.ts';
+import { A_NAME, flawOf, isName, NO_LEASE, type TaskRow, without } from './task-row.ts';
 import { WaitingTasks } from './waiting-tasks.ts';
 
 /** What a queue needs from the leader that runs a handler or a migration. */
@@ -52,6 +52,15 @@ export class TaskTable {
     this.retryMsMax = Math.max(settings.retryMs, RETRY_MS_MAX);
     this.#parts = parts;
     this.store.admit = (row) => this.#admit(row as TaskRow);
+  }
+
+  /**
+   * The size of the largest entry that the queue may plan with. Such an entry takes rows for a quarter of that size, and small rows
+   * weigh about twelve times their size (writes/draft.ts). An entry that weighed too much could never release a worker's tasks.
+   */
+  get entryBytesMax(): number {
+    const { database, leader } = this.#parts;
+    return Math.min(leader().entryBytesMax, (database.shared.weights?.maxOf('command') ?? Infinity) / 4);
   }
 
   /** See `Queue.add`. */
@@ -107,8 +116,8 @@ export class TaskTable {
   }
 
   /**
-   * Checks each row that `put`, an import or a correction stores. Only a claim makes a task run, because no worker would know of any
-   * other running task, and nothing would release it. A task must also fit into an entry twice, with its claim and in the answer.
+   * Checks each row that `put`, an import or a correction stores. A task must fit into an entry twice, with its claim and in the
+   * answer.
    */
   #admit(row: TaskRow): Encoded {
     const { store } = this;
@@ -118,17 +127,25 @@ export class TaskTable {
         `${store.name}.${flaw[0]}`,
         `must be ${flaw[1]}. To make a task, call ${store.name}.add`,
       );
-    const stored = row.state === 'running' ? this.get(row.id) : undefined;
-    const isClaimed = stored?.state === 'running' && String(stored.claim) === String(row.claim);
-    const encoded = store.encode(
-      row.state === 'running' && !isClaimed ? { ...without('claim', row), state: 'waiting' } : row,
-    );
-    const bytesMax = Math.min(TASK_BYTES_MAX, Math.floor(this.#parts.leader().entryBytesMax / 4));
+    const encoded = store.encode(this.#withValidClaim(row));
+    const bytesMax = Math.min(TASK_BYTES_MAX, Math.floor(this.entryBytesMax / 4));
     if (encoded.length <= bytesMax + (row.claim === undefined ? 0 : ATTEMPT_BYTES)) return encoded;
     throw invalidValue(
       store.name,
       `takes tasks of at most ${bytesMax} bytes. Store a large value in a table, and add its key`,
     );
+  }
+
+  /**
+   * Only a claim makes a task run, because no worker would know of any other running task, and nothing would release it. A row that
+   * stops a running task ends its claim. The success of that attempt would otherwise delete the task that the row is meant to keep.
+   */
+  #withValidClaim(row: TaskRow): TaskRow {
+    const { state, claim } = row;
+    const stored = claim === undefined ? undefined : this.get(row.id);
+    if (claim === undefined || stored?.state !== 'running' || String(stored.claim) !== String(claim))
+      return state === 'running' ? { ...without('claim', row), state: 'waiting' } : row;
+    return state === 'running' ? row : { ...row, claim: [claim[0], NO_LEASE, claim[2]] };
   }
 
   #dateOf(when: unknown, nowMs: number): number {

@@ -1,3 +1,4 @@
+import { types } from 'node:util';
 import { InvalidOptions } from '../../common/errors.ts';
 import { anInteger, expecting, type OptionTable, validateOptions } from '../../raft/option-validation.ts';
 import { aTimeToLive } from '../leases/hold-lease.ts';
@@ -40,6 +41,8 @@ export function workSettings(
 ): WorkSettings {
   const problems = validateOptions(options, workOptions);
   if (typeof handler !== 'function') problems.unshift('expected a function as the first argument');
+  // A generator returns before its body has run, so each of its tasks would be deleted undone.
+  if (types.isGeneratorFunction(handler)) problems.unshift('expected a function that is no generator');
   // A group that is undefined usually comes from a missing setting, and its worker would take the tasks of all groups.
   if ('group' in Object(options) && options.group === undefined)
     problems.push('group: it is undefined. To work on the whole queue, leave it out');

@@ -10,6 +10,7 @@ import { sleep, Timer } from '../../platform/timer.ts';
 import type { CallTarget } from '../call-target.ts';
 import { type DefinedCall, ORIGINAL_FORMAT } from '../envelope.ts';
 import { DefinitionKeeper } from '../leases/definition-keeper.ts';
+import { fenceOf } from '../leases/fenced-calls.ts';
 import { decodeRow } from '../tables/row-reader.ts';
 import type { Encoded } from '../tables/row-writer.ts';
 import { QueryWatch } from '../watches/watch.ts';
@@ -29,6 +30,8 @@ import type { WorkSettings } from './work-options.ts';
 const RETRY = { fromMs: 50, toMs: 2000 };
 /** The leader's clock can jump, so a worker that waits for a date compares the two again after this time. */
 const DATE_CHECK_MS = 1000;
+/** A worker that closes waits this long for its last round. Without a quorum, it would otherwise wait for the end of its lease. */
+const LAST_ROUND_MS = 5000;
 /** No repetition helps after a refusal for one of these reasons. */
 const FATAL_REASONS: readonly unknown[] = ['not-allowed', 'not-trusted'];
 
@@ -37,6 +40,8 @@ export class QueueWorker {
   readonly #keeper: DefinitionKeeper;
   readonly #clock: Clock;
   readonly #settings: WorkSettings;
+  /** The signal of the lease through which `work` was called, if any. The worker closes when that lease ends. */
+  readonly #holder: AbortSignal | undefined;
   readonly #name: string;
   readonly #context: AttemptContext;
   readonly #pace: ClaimPace;
@@ -44,27 +49,39 @@ export class QueueWorker {
   readonly #reports: Report[] = [];
   readonly #closing = new AbortController();
   readonly #timer: Timer;
+  readonly #lastRoundTimer: Timer;
+  #lease: HeldLease | null = null;
   #resume: (() => void) | null = null;
   #failure: { readonly error: unknown } | null = null;
 
   constructor(target: CallTarget, handler: TaskHandler, settings: WorkSettings) {
     const { queue, timeoutMs } = settings;
-    this.#keeper = DefinitionKeeper.of(target);
+    const fence = fenceOf(target);
+    if (fence?.kind === 'task')
+      throw new TypeError(
+        `${queue}.work: expected a node, a client, the machine() of a service or a lease, but found a task`,
+      );
+    // The worker's own calls bypass the fence, so that it can hand back its tasks after the lease has ended.
+    this.#keeper = DefinitionKeeper.of(fence?.target ?? target);
+    this.#holder = fence?.signal;
     const { clock, random } = this.#keeper.home;
     this.#clock = clock;
     this.#settings = settings;
     this.#name = callNameOf(settings);
     this.#pace = new ClaimPace(clock, random);
     this.#timer = new Timer(clock);
+    this.#lastRoundTimer = new Timer(clock);
     this.#context = {
       target,
       queue,
       clock,
       timeoutMs,
       handler,
+      checkHolder: () => void this.#holder?.aborted,
       onEnded: (attempt, report) => {
         this.#attempts.delete(attempt);
         if (report !== null) this.#reports.push(report);
+        this.#limitLastRound();
         this.#wake();
       },
       onFailed: ({ id, attempts }, err) =>
@@ -78,18 +95,19 @@ export class QueueWorker {
 
   /** Resolves once the worker has closed, and its tasks have ended. */
   async run(): Promise<void> {
-    const { signal } = this.#settings;
+    const signals = [this.#settings.signal, this.#holder];
     const ended = Promise.withResolvers<void>();
     const stop = (): Promise<void> => {
       this.#close();
       return ended.promise;
     };
-    if (signal?.aborted) return;
-    const stopListening = onAbort(signal, () => this.#close());
+    if (signals.some((signal) => signal?.aborted)) return;
+    const listening = signals.map((signal) => onAbort(signal, () => this.#close()));
     this.#keeper.workers.add(stop);
     await Promise.all([this.#repeat(() => this.#watch()), this.#repeat(() => this.#serveOneLease())]);
     while (this.#attempts.size > 0) await this.#pause(Infinity);
-    stopListening();
+    this.#lastRoundTimer.stop();
+    for (const stopListening of listening) stopListening();
     this.#keeper.workers.delete(stop);
     ended.resolve();
     if (this.#failure !== null) throw this.#failure.error;
@@ -99,7 +117,13 @@ export class QueueWorker {
     if (this.#isClosing) return;
     this.#closing.abort(new DOMException('the worker is closing', 'AbortError'));
     for (const attempt of [...this.#attempts]) attempt.interrupt('closed', this.#closing.signal.reason);
+    this.#limitLastRound();
     this.#wake();
+  }
+
+  #limitLastRound(): void {
+    if (this.#isClosing && this.#attempts.size === 0)
+      this.#lastRoundTimer.start(LAST_ROUND_MS, () => this.#lease?.end('closed'));
   }
 
   get #isClosing(): boolean {
@@ -137,6 +161,7 @@ export class QueueWorker {
   async #serveOneLease(): Promise<void> {
     const { queue, ttlMs = DEFAULT_TTL_MS } = this.#settings;
     await using lease = await this.#keeper.grant(ttlMs, true, { queue, signal: this.#closing.signal });
+    this.#lease = lease;
     onAbort(lease.signal, (reason) => {
       for (const attempt of [...this.#attempts])
         if (attempt.lease === lease) attempt.interrupt('lost', reason);

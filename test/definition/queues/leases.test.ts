@@ -108,3 +108,18 @@ it('replayed commands have neither tokens nor leases, and may still copy their `
     );
   });
 });
+
+it('a lease is no target for another lease, whose fence it would replace', () =>
+  play(machine, async ({ client }) => {
+    await using lease = await machine.lease(await client());
+    await expect(machine.lease(lease)).rejects.toThrow('but found a lease');
+  }));
+
+it('a lease ends at once when its client or its node closes', () =>
+  play(machine, async ({ cluster, client }) => {
+    for (const target of [(await client()).inner, cluster.follower]) {
+      const { signal } = await machine.lease(target, { ttlMs: 600_000 });
+      await target.close();
+      expect(signal.reason).toMatchObject({ name: 'LeaseLost', reason: 'closed' });
+    }
+  }));

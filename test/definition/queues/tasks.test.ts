@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { defineStateMachine, queue, table } from '../../../src/index.ts';
 import { deploy } from '../cluster.ts';
 import { restartWithHeaps } from '../writes/small-heaps.ts';
-import { office, play, refusal } from './office.ts';
+import { aborted, office, play, refusal } from './office.ts';
 
 const machine = office();
 
@@ -218,3 +218,50 @@ it('a worker whose report and claim are too large together sends them apart', ()
     const tasks = await bound.tasks();
     expect(tasks.map(({ state, attempts }) => [state, attempts])).toEqual(Array(10).fill(['dead', 3]));
   }));
+
+it.each(['dead', 'waiting'])(
+  'the success of an attempt spares its task if a `put` has made that %s',
+  (state) =>
+    play(machine, async ({ cluster, api, client, work }) => {
+      await api.add(['x']);
+      work(await client(), async (task) => {
+        const [row] = await api.tasks();
+        await machine.bind(task).put({ ...row, state, dueAt: row.dueAt + 60_000 });
+      });
+      await cluster.sleep(1000);
+      expect(await api.tasks()).toMatchObject([{ state, attempts: 1 }]);
+    }),
+);
+
+it('the stored error has the cause of a failure, unless the message repeats it', () =>
+  play(office({ attemptsMax: 1 }), async ({ api, client, work, drained }) => {
+    await api.add(['fetch failed', { id: 'a' }]);
+    await api.add(['cannot send after ECONNREFUSED', { id: 'b' }]);
+    work(await client(), ({ payload }) => {
+      throw new Error(payload, { cause: new Error('ECONNREFUSED') });
+    });
+    await drained();
+    expect(await api.tasks()).toMatchObject([
+      { error: 'fetch failed: ECONNREFUSED' },
+      { error: 'cannot send after ECONNREFUSED' },
+    ]);
+  }));
+
+it.each([1, 5000])(
+  'a lost worker releases its tasks of %i bytes under a small `requestWeightMax`',
+  (length) =>
+    play(machine, async ({ cluster, client, work, warnings }) => {
+      await cluster.close();
+      await cluster.startAll(() => ({ requestWeightMax: 100_000 }));
+      const [lost, bound] = [await client(), machine.bind(cluster.follower)];
+      for (let at = 0; at < 80; at += 1) await bound.add(['x'.repeat(length)]);
+      work(lost, ({ signal }) => aborted(signal), { concurrency: 80, ttlMs: 1000 });
+      await cluster.sleep(5000);
+      expect(warnings).toEqual([]);
+      lost.isCut = true;
+      const attempts = [];
+      work(await client(), ({ attempt }) => attempts.push(attempt), { concurrency: 80 });
+      await cluster.sleep(8000);
+      expect(attempts).toEqual(Array(80).fill(2));
+    }),
+);

@@ -146,10 +146,7 @@ it.each([2, 5])(
 it('closing waits for the tasks, and those that it stops keep their attempts', () =>
   play(machine, async ({ cluster, api, client, work }) => {
     const handlers = {
-      finishes: async ({ signal }) => {
-        signal.throwIfAborted();
-        await cluster.sleep(15_000);
-      },
+      finishes: () => cluster.sleep(15_000),
       completes: async (task) => {
         await cluster.sleep(1000);
         await machine.bind(task).finish();
@@ -158,14 +155,22 @@ it('closing waits for the tasks, and those that it stops keep their attempts', (
       returnsEarly: async ({ signal }) => {
         while (!signal.aborted) await cluster.sleep(10);
       },
+      combines: async ({ signal }) => {
+        const combined = AbortSignal.any([signal]);
+        while (!combined.aborted) await cluster.sleep(10);
+      },
       notStarted: () => {},
     };
     for (const id of Object.keys(handlers)) await api.add([null, { id }]);
-    const { close } = work(await client(), (task) => handlers[task.id](task), { concurrency: 4 });
+    const { close } = work(await client(), (task) => handlers[task.id](task), { concurrency: 5 });
     await cluster.sleep(200);
     await close();
     expect(await api.tasks()).toMatchObject(
-      ['throws', 'returnsEarly', 'notStarted'].map((id) => ({ id, state: 'waiting', attempts: 0 })),
+      ['throws', 'returnsEarly', 'combines', 'notStarted'].map((id) => ({
+        id,
+        state: 'waiting',
+        attempts: 0,
+      })),
     );
     expect(await api.sent()).toMatchObject([{ id: 'completes' }]);
   }));
@@ -181,4 +186,53 @@ it('a worker outlives its leader, and ends with its client', () =>
     expect(seen).toEqual([...Array(50).keys()]);
     await worker.inner.close();
     await expect(done).resolves.toBeUndefined();
+  }));
+
+it('a worker with a long lease closes within seconds, although the cluster has no quorum', () =>
+  play(machine, async ({ cluster, api, client, work }) => {
+    await api.add(['x']);
+    const { close } = work(await client(), ({ signal }) => aborted(signal), { ttlMs: 600_000 });
+    await cluster.sleep(500);
+    for (const id of cluster.ids.slice(1)) await cluster.stop(id);
+    expect(await Promise.race([close(), cluster.sleep(7000).then(() => 'still open')])).toBeUndefined();
+  }));
+
+it('a worker under a lease closes when that ends, and hands back its tasks', () =>
+  play(machine, async ({ cluster, api, client, work }) => {
+    await api.add(['x']);
+    const lease = await machine.lease(await client());
+    const { done } = work(lease, async (task) => {
+      await machine.bind(task).note('under the lease');
+      await aborted(task.signal);
+    });
+    await cluster.sleep(500);
+    await lease.revoke();
+    expect(await Promise.race([done, cluster.sleep(1000).then(() => 'still open')])).toBeUndefined();
+    expect(await api.tasks()).toMatchObject([{ state: 'waiting', attempts: 0 }]);
+    expect(await api.sent()).toMatchObject([{ lease: lease.id }]);
+  }));
+
+it("after a block of the event loop, a task's signal shows at once that the lease of its worker's holder has ended", () =>
+  play(machine, async ({ api, client, work }) => {
+    await api.add(['x']);
+    const [holder, seen] = [await client(), []];
+    const { done } = work(await machine.lease(holder, { ttlMs: 1000 }), ({ signal }) => {
+      holder.blockedMs += 1000;
+      seen.push(signal.aborted);
+    });
+    await done;
+    expect(seen).toEqual([true]);
+  }));
+
+it('`work` refuses a generator, and a task is a target for neither `work` nor `lease`', () =>
+  play(machine, async ({ api, client, work, drained }) => {
+    await api.add(['x']);
+    await expect(api.mail.work(async function* () {})).rejects.toThrow('no generator');
+    const errors = [];
+    work(await client(), async (task) => {
+      const calls = [machine.bind(task).mail.work(() => {}), machine.lease(task)];
+      for (const { reason } of await Promise.allSettled(calls)) errors.push(reason.message);
+    });
+    await drained();
+    expect(errors).toEqual(Array(2).fill(expect.stringContaining('but found a task')));
   }));

@@ -12,7 +12,7 @@ export const queueMutants: readonly Mutant[] = [
     name: 'aborted-return-is-a-success',
     description: 'A task that returns early because its signal has aborted is deleted.',
     file: 'src/definition/queues/attempt.js',
-    edits: [{ find: 'this.#checked?.isWatched', plant: 'false' }],
+    edits: [{ find: 'this.#checked !== null', plant: 'false' }],
   },
   {
     ...common,
