@@ -9,6 +9,7 @@ export const {
   OutcomeUnknown,
   cell,
   defineStateMachine,
+  queue,
   table,
   unique,
   encodeItems,
