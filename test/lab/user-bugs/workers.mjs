@@ -1,14 +1,6 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  cell,
-  defineStateMachine,
-  queue,
-  seeded,
-  serviceUnderFaults,
-  simulate,
-  table,
-} from './build.mjs';
+import { cell, defineStateMachine, queue, seeded, serviceUnderFaults, simulate, table } from './build.mjs';
 
 const ORDERS = ['a', 'b', 'c', 'd', 'e', 'f'];
 
