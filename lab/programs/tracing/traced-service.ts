@@ -117,8 +117,8 @@ function tracedResult(method: string, result: unknown, tracer: Tracer): unknown 
 }
 
 function tracedKeys(kv: Service['kv'], tracer: Tracer): Service['kv'] {
-  const watch: Service['kv']['watch'] = (options) =>
-    sightedWatch(kv.watch(options), (one) => tracer.onSighting(one));
+  const watch: Service['kv']['watch'] = (...given) =>
+    sightedWatch(kv.watch(...given), (one) => tracer.onSighting(one));
   return overlay(traced('kv', kv, tracer), { watch });
 }
 
