@@ -215,6 +215,11 @@ export class RunContext {
     return handler === undefined ? stub && (() => stub) : () => prepareRequest(given, handler, world);
   }
 
+  /** Ends the run because the code of a process has thrown. */
+  failThrown(id: NodeId, error: unknown): void {
+    this.fail(`${this.workerIds.includes(id) ? id : 'The application'} threw`, error);
+  }
+
   /** Ends the run. Only the first failure is kept. */
   fail(heading: string, error: unknown): void {
     this.failure ??= { heading, error };
@@ -230,14 +235,27 @@ export class RunContext {
     return true;
   }
 
-  /** Loads the module of an option in real time, between two events. */
-  load(option: string, path: string | URL, thread: SimulatedThread): Promise<Exports> {
+  /**
+   * Loads the module of an option in real time, between two events. The promise stays pending if the process dies before that.
+   *
+   * @param take - Selects from the exports. Its error ends the test, as that of a missing file does.
+   */
+  load<Taken>(
+    option: string,
+    path: string | URL,
+    thread: SimulatedThread,
+    take: (exports: Exports) => Taken,
+  ): Promise<Taken> {
     return new Promise((resolve) => {
       this.realWork.add(async () => {
+        if (!thread.alive) return;
         const exports = await importAfresh(path, thread).catch((error) => {
-          throw new InvalidOptions([`${option}: cannot load ${path}: ${messageOf(error)}`]);
+          // The importer is the lab's own, and means nothing to the user.
+          const why = messageOf(error).replace(/ imported from data:\S+/, '');
+          throw new InvalidOptions([`${option}: cannot load ${path}: ${why}`]);
         });
-        this.simulation.schedule(0, 'a module is loaded', () => resolve(exports));
+        const taken = take(exports);
+        this.simulation.schedule(0, 'a module is loaded', () => resolve(taken));
       });
     });
   }

@@ -7,6 +7,7 @@ import { withMachineFunction } from '../../src/service/inputs/module.ts';
 import type { MemberModule } from '../../src/service/options.ts';
 import type { Service } from '../../src/service/service.ts';
 import { fetchRoutes } from '../sandbox/application/fetch.ts';
+import { refuse } from '../sandbox/application/refusal.ts';
 import { threadWatchers } from '../sandbox/application/threads.ts';
 import { Hardware } from '../world/simulated/hardware.ts';
 import {
@@ -114,9 +115,11 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
     if (worker === undefined) watchHandlers(threads.worker, (error) => this.#onHandlerFailed(error, module));
     else threadWatchers.set(threads.app, new WorkerWatcher(run, id, threads.app));
     const option = worker === undefined ? 'app' : `worker ${id}`;
-    const application = isPath(app) ? applicationIn(option, await run.load(option, app, threads.app)) : app;
+    const application = isPath(app)
+      ? await run.load(option, app, threads.app, (all) => applicationIn(option, all))
+      : app;
     const exports: MemberModule | undefined = isPath(module)
-      ? await run.load('module', module, threads.worker)
+      ? await run.load('module', module, threads.worker, (all) => all)
       : (module as MemberModule | undefined);
     const holders = new Set<() => Promise<void>>();
     return {
@@ -174,7 +177,12 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
       logger: silentLogger,
       beforeClose,
     };
-    return overlay(service, { machine: () => connect(thread, home) });
+    return overlay(service, {
+      machine: () => connect(thread, home),
+      get sql(): never {
+        throw refuse(thread, 'cluster.sql', 'Give the worker to serviceUnderFaults, which has SQL');
+      },
+    });
   }
 
   /** After an error that a fault explains, the process restarts, as it would under a supervisor. */
@@ -182,8 +190,7 @@ export class UserProgram implements ServiceProgram<AnyRelease> {
     const { aborted } = boot.shutdown.signal;
     const followsRequest = !isBug(error) && outsideWorld.hasFailedRecently;
     const isExpected = followsRequest || (isCausedByFault(error) && (aborted || this.#run.hasHadFault));
-    if (!isExpected)
-      this.#run.fail(`${this.#worker === undefined ? 'The application' : this.instance.id} threw`, error);
+    if (!isExpected) this.#run.failThrown(this.instance.id, error);
     else if (!aborted) this.#exit(boot, error);
   }
 

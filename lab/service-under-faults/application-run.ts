@@ -146,6 +146,8 @@ export class ApplicationRun {
     if (world.kind !== 'replica') return;
     const index = world.observation.kind === 'applied' ? world.observation.entry.index : 0;
     this.#properties.onApplied(index, () => this.#cluster.byId.get(world.replica)?.stateMachine);
+    // One event can apply several entries, and `always` must see the state after each.
+    if (index > 0 && this.context.hasLaunched) this.#properties.check();
   }
 
   async #awaitEventually(): Promise<void> {

@@ -91,7 +91,7 @@ export class ApplicationRuns {
     const paths = { app, module, 'previous.app': previous?.app, 'previous.module': previous?.module };
     const ofWorkers = workersOf(this.#options).map(({ app }, at) => [`worker w${at + 1}`, app] as const);
     for (const [option, path] of [...Object.entries(paths), ...ofWorkers])
-      if (isPath(path)) void context.load(option, path, context.worldThread);
+      if (isPath(path)) void context.load(option, path, context.worldThread, () => {});
     await context.realWork.drain();
   }
 

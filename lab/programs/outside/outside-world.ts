@@ -97,7 +97,9 @@ export class OutsideWorld {
   ): Promise<unknown> {
     const { arrivesAfterMs, answer, answerAfterMs = 0 } = course;
     const result = arrivesAfterMs === null ? null : this.#deliver(call, effect, arrivesAfterMs);
-    const handled = result?.catch((error) => isBug(error) && this.#run.fail('The application threw', error));
+    const handled = result?.catch(
+      (error) => isBug(error) && this.#run.failThrown(this.#tracer.instance, error),
+    );
     const response = answer === undefined || arrivesAfterMs === 0 ? await handled : null;
     // A response without a body, and the plain object of a stub, are lost as a whole.
     const hasBody = course.isInBody === true && response instanceof Response && response.body !== null;

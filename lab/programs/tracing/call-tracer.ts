@@ -61,7 +61,7 @@ export class CallTracer implements Tracer {
       settle = () => result;
     } catch (error) {
       call.outcome = failureOf(error, run.nowMs);
-      if (isBug(error)) run.fail('The application threw', error);
+      if (isBug(error)) run.failThrown(this.instance, error);
       if (events === run.simulation.events) this.#countRetry(call, position, error);
       settle = () => {
         throw error;

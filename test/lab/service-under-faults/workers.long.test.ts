@@ -63,6 +63,20 @@ it('`eventually` fails if a crash of a worker leaves its work undone, also witho
   await expect(test).rejects.toThrow(/^`eventually` still failed 60 s after.*Faults:\n.*w1 crashed/s);
 });
 
+it('`always` sees the state after each entry of a batch', async () => {
+  const totals = new Set<number>();
+  await serviceUnderFaults({
+    ...SMALL,
+    faults: [],
+    module: { machine },
+    workers: [
+      (cluster) => Promise.all(Array.from({ length: 6 }, () => machine.bind(cluster.machine()).add())),
+    ],
+    always: (db: { total: { get(): number } }) => totals.add(db.total.get()),
+  });
+  expect([...totals]).toEqual([0, 1, 2, 3, 4, 5, 6]);
+});
+
 it('a worker has the rights of its credential, and SQL', async () => {
   const seen = new Set();
   await serviceUnderFaults({
