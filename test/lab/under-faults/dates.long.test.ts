@@ -94,7 +94,7 @@ describe.each([
       await lending.bind(cluster.client()).lend(1);
       throw new Error('a slip');
     });
-    await expect(run).rejects.toThrow(new RegExp(String.raw`propose\(lend\(1\)\)${DATE} ->`));
+    await expect(run).rejects.toThrow(new RegExp(String.raw`: lend\(1\)${DATE} ->`));
   });
 });
 
