@@ -11,7 +11,7 @@ import { RealWork } from '../sandbox/real-work.ts';
 import type { RequestCourse } from '../scenario/feature-specs.ts';
 import { SimulatedClock } from '../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../world/simulated/engine/process.ts';
-import type { Simulation } from '../world/simulated/engine/simulation.ts';
+import { Simulation } from '../world/simulated/engine/simulation.ts';
 import type { SimulatedNetwork } from '../world/simulated/network/network.ts';
 import { type EnterThread, SimulatedThread } from '../world/simulated/service/thread.ts';
 import type { Wiring } from '../world/simulated/wiring.ts';
@@ -249,7 +249,7 @@ export class RunContext {
     return new Promise((resolve) => {
       this.realWork.add(async () => {
         if (!thread.alive) return;
-        const exports = await importAfresh(path, thread).catch((error) => {
+        const exports = await importAfresh(path, thread, spareThread).catch((error) => {
           // The importer is the lab's own, and means nothing to the user.
           const why = messageOf(error).replace(/ imported from data:\S+/, '');
           throw new InvalidOptions([`${option}: cannot load ${path}: ${why}`]);
@@ -259,4 +259,11 @@ export class RunContext {
       });
     });
   }
+}
+
+/** Returns a thread of a simulation that never runs. */
+function spareThread(): SimulatedThread {
+  const simulation = new Simulation({ seed: 0 });
+  const clock = new SimulatedClock({ simulation, name: 'spare' });
+  return new SimulatedThread(new SimulatedProcess(simulation, 'spare'), 'app', clock, enterThread);
 }

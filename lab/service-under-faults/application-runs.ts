@@ -1,5 +1,4 @@
 import { formatCounted } from '../../src/tooling/quantities.ts';
-import { isPath } from '../programs/application.ts';
 import { type Call, describeCall } from '../programs/calls.ts';
 import { JOB_LEAD_MS, type PlannedFault, type RunPlan, type Window } from '../programs/planning/plan.ts';
 import type { Survey } from '../programs/planning/planner.ts';
@@ -10,7 +9,7 @@ import type { Budget } from '../search/budget.ts';
 import { fewerFaults, shrink } from '../search/search.ts';
 import { inspectContent } from '../support/revealed.ts';
 import { ApplicationRun, type RunSettings } from './application-run.ts';
-import { type AnyOptions, DURATION_MS, faultKinds, workersOf } from './options.ts';
+import { type AnyOptions, DURATION_MS, faultKinds } from './options.ts';
 
 /** A failure with at most this many faults is simple enough to report. */
 const FEW_FAULTS = 2;
@@ -32,7 +31,6 @@ export class ApplicationRuns {
     const { durationMs = DURATION_MS } = this.#options;
     const whole = { epochMs: EPOCH_MS, fromMs: 0, toMs: durationMs };
     const plan = { number: 0, seed: this.rounds.surveySeed, window: whole, faults: [] };
-    await this.#loadPackages(plan);
     const windowsOf = (run: RunContext): Window[] => windowsOfRareJobs(run, durationMs);
     const first = await this.execute(plan, {
       isCancelled: (run) => run.isEnding && windowsOf(run).length > 0,
@@ -82,17 +80,6 @@ export class ApplicationRuns {
       budget,
     );
     return smallest;
-  }
-
-  /** A package is loaded only once, and may draw random numbers then. That must not happen in a run that counts. */
-  async #loadPackages(plan: RunPlan): Promise<void> {
-    const { app, module, previous } = this.#options;
-    const { context } = new ApplicationRun(this.#options, plan);
-    const paths = { app, module, 'previous.app': previous?.app, 'previous.module': previous?.module };
-    const ofWorkers = workersOf(this.#options).map(({ app }, at) => [`worker w${at + 1}`, app] as const);
-    for (const [option, path] of [...Object.entries(paths), ...ofWorkers])
-      if (isPath(path)) void context.load(option, path, context.worldThread, () => {});
-    await context.realWork.drain();
   }
 
   #learnFrom(run: RunContext): RunContext | null {

@@ -23,6 +23,9 @@ interface Server extends Party {
 /** The default of undici. */
 const CONNECT_TIMEOUT_MS = 10_000;
 
+/** A URL drops the default port of its scheme, and `serve` names no scheme. */
+const withoutDefaultPort = (host: string): string => host.replace(/:(80|443)$/, '');
+
 /** The hosts whose requests the user's own processes answer, as if behind a load balancer. */
 export class ServedHosts {
   readonly #network: SimulatedNetwork;
@@ -36,7 +39,7 @@ export class ServedHosts {
   }
 
   has(host: string | undefined): boolean {
-    return host !== undefined && this.#servers.has(host);
+    return host !== undefined && this.#servers.has(withoutDefaultPort(host));
   }
 
   /** @throws TypeError */
@@ -44,11 +47,11 @@ export class ServedHosts {
     if (
       typeof handler !== 'function' ||
       typeof host !== 'string' ||
-      URL.parse(`http://${host}`)?.host !== host
+      URL.parse(`http://${host}`)?.host !== host.replace(/:80$/, '')
     )
       throw new TypeError("serve() expects a host such as 'api.example' or 'api:8080', and a function");
     const server: Server = { ...party, handler, pending: new Set() };
-    const servers = this.#servers.getOrInsertComputed(host, () => new Set());
+    const servers = this.#servers.getOrInsertComputed(withoutDefaultPort(host), () => new Set());
     if (!signal.aborted) servers.add(server);
     signal.addEventListener('abort', () => servers.delete(server));
     party.thread.onKill(() => {
@@ -62,7 +65,7 @@ export class ServedHosts {
     const { host } = new URL(request.url);
     const failure = (code: NetworkCode, message = 'fetch failed'): Error =>
       new TypeError(message, { cause: networkError(code, host) });
-    const servers = [...(this.#servers.get(host) ?? [])];
+    const servers = [...(this.#servers.get(withoutDefaultPort(host)) ?? [])];
     if (servers.length === 0) throw failure('ECONNREFUSED');
     const server = pick(carrier.random, servers);
     const isCut = (): boolean =>

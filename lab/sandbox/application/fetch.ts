@@ -15,6 +15,8 @@ export const fetchRoutes = new WeakMap<SimulatedThread, FetchRoute>();
 /** The threads that run handlers and stubs of `fetch`. */
 export const providerThreads = new WeakSet<SimulatedThread>();
 
+const NO_HANDLER =
+  'Pass a handler as the option `fetch`, or call serve() for its host before the first request';
 const DO_NOT_FORWARD = 'A handler or a stub of fetch must make the response itself';
 
 export function routeFetch(patches: Patches<SimulatedThread>): void {
@@ -24,7 +26,7 @@ export function routeFetch(patches: Patches<SimulatedThread>): void {
     if (loadingThreads.has(thread))
       throw refuse(thread, 'fetch()', 'Call it in `app`, and not while the module loads');
     const response = fetchRoutes.get(thread)?.(given, isStub ? () => real() : null);
-    if (!response) throw refuse(thread, 'fetch()', 'Pass a handler as the option `fetch`');
+    if (!response) throw refuse(thread, 'fetch()', NO_HANDLER);
     return response;
   });
   // A spy passes its calls on to the real function, which needs no new socket if it has kept a connection alive.

@@ -24,11 +24,29 @@ const NODE_IMPORT = `data:text/javascript,${encodeURIComponent('export default (
 let loads = 0;
 /** Loads take turns, because they share the cache of CommonJS modules. */
 let lastLoad: Promise<unknown> = Promise.resolve();
+/** The URLs of the modules whose packages have been loaded. */
+const prepared = new Set<string>();
 
-/** Runs the module's top-level code on `thread`. The simulation must not run until the promise has settled. */
-export function importAfresh(path: string | URL, thread: SimulatedThread): Promise<Exports> {
+/**
+ * Runs the module's top-level code on `thread`. The simulation must not run until the promise has settled.
+ *
+ * @param spareThread - Returns a thread that belongs to no run. A package is loaded only once, and may draw random numbers or set
+ * timers then. That would make the first run differ from its repetitions, so the first load of a module is a rehearsal there.
+ */
+export async function importAfresh(
+  path: string | URL,
+  thread: SimulatedThread,
+  spareThread: () => SimulatedThread,
+): Promise<Exports> {
+  const { href } = String(path).startsWith('file:') ? new URL(String(path)) : pathToFileURL(String(path));
+  if (!prepared.has(href)) await loadInTurn(href, spareThread());
+  prepared.add(href);
+  return loadInTurn(href, thread);
+}
+
+function loadInTurn(href: string, thread: SimulatedThread): Promise<Exports> {
   if (loads === 0) registerHooks({ resolve: resolveAfresh });
-  const url = String(path).startsWith('file:') ? new URL(String(path)) : pathToFileURL(String(path));
+  const url = new URL(href);
   url.searchParams.set(QUERY, String(++loads));
   const loading = lastLoad.then(() => load(url, thread));
   lastLoad = loading.catch(() => {});

@@ -3,7 +3,7 @@ import { parseScenario } from '../../../lab/parser/parse.ts';
 import { ScenarioError } from '../../../lab/scenario/problems.ts';
 
 const selectorExpected =
-  'a selector: leader, follower, 2 followers, all followers, minority, majority, 2 random, all, it, ' +
+  'a selector: leader, follower, 2 followers, all followers, minority, majority, 2 random, all, it, one worker, ' +
   'a replica id such as n1, or a list such as [n1, n3] or [leader, one follower]';
 const durationExpected = 'a duration with its unit, such as 150ms, 1.5s, 30s or 2m';
 const faultExpected =
@@ -97,7 +97,7 @@ describe('a validation problem is reported with its position, what was found and
     [
       'a number in a list of selectors',
       'duration: 5s\ntimeline: [{at: 1s, pause: [n1, 2]}]',
-      '2:33: timeline[0].pause[1]: found 2, expected a selector: leader, follower, 2 followers, all followers, minority, majority, 2 random, all, it, a replica id such as n1, or a list such as [n1, n3] or [leader, one follower]',
+      '2:33: timeline[0].pause[1]: found 2, expected a selector: leader, follower, 2 followers, all followers, minority, majority, 2 random, all, it, one worker, a replica id such as n1, or a list such as [n1, n3] or [leader, one follower]',
     ],
     [
       'a session timeout below the minimum',
