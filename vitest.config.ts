@@ -52,7 +52,7 @@ export default defineConfig({
       { find: /^kontiki\/sqlite$/, replacement: at('./src/sqlite/index.ts') },
       { find: /^kontiki\/(raft|storage)$/, replacement: at('./src/$1-api/index.ts') },
       { find: /^kontiki\/lab$/, replacement: at('./lab/index.ts') },
-      { find: /^kontiki\/toxiproxy$/, replacement: at('./lab/toxiproxy/index.ts') },
+      { find: /^kontiki\/toxiproxy$/, replacement: at('./lab/worlds/toxiproxy/index.ts') },
     ],
   },
   test: {

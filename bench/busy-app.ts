@@ -1,6 +1,6 @@
 // The `busy-app` benchmark: the latency of one writer while three applications block their event loops.
 import { fork } from 'node:child_process';
-import { freePorts } from '../lab/world/processes/free-ports.ts';
+import { freePorts } from '../lab/worlds/world/processes/free-ports.ts';
 import { etcdMembers, hasEtcd } from './etcd.ts';
 import type { BusyLoad, BusyRequest, BusyResult, Placement } from './processes/busy-process.ts';
 import { callChild, killChild } from './support/ipc.ts';

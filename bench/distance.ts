@@ -1,7 +1,7 @@
 // Measures SQL writes when the servers are apart, beside another build and Postgres.
 import { fork } from 'node:child_process';
 import { join, resolve } from 'node:path';
-import { freePorts } from '../lab/world/processes/free-ports.ts';
+import { freePorts } from '../lab/worlds/world/processes/free-ports.ts';
 import { kontiki } from './distance/kontiki.ts';
 import { Postgres } from './distance/postgres.ts';
 import { CALLERS, type Operation, type Rate, type System } from './distance/workload.ts';

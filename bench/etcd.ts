@@ -1,8 +1,8 @@
 // Runs etcd for the benchmarks that compare Kontiki with it.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
-import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { Guardian } from '../lab/world/processes/guardian.ts';
+import { freePorts } from '../lab/worlds/world/processes/free-ports.ts';
+import { Guardian } from '../lab/worlds/world/processes/guardian.ts';
 import type { Contender, Figures } from './support/figures.ts';
 import { killChild } from './support/ipc.ts';
 import { buildGo, requestOf, run, startLoadProgram, tryToBuild } from './support/load-program.ts';

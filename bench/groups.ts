@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../lab/world/processes/free-ports.ts';
+import { freePorts } from '../lab/worlds/world/processes/free-ports.ts';
 import type { GroupsRequest } from './processes/groups-process.ts';
 import { callChild } from './support/ipc.ts';
 import { beginStep } from './support/progress.ts';

@@ -1,7 +1,7 @@
 // Compares the rate at which one worker empties a queue of Kontiki, of pg-boss and of BullMQ.
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
-import { freePorts } from '../lab/world/processes/free-ports.ts';
+import { freePorts } from '../lab/worlds/world/processes/free-ports.ts';
 import { newSecret } from '../src/transport/tcp/tls/secret.ts';
 import type { Opening, WorkerRequest } from './queues/worker-process.ts';
 import { callChild, killChild } from './support/ipc.ts';

@@ -22,7 +22,7 @@ export async function runInProcess(): Promise<void> {
     process.exitCode = await runProgram(
       process.argv.slice(2),
       nodeEnvironment(),
-      async () => (await import('../lab/runner/run-scenario.ts')).runScenario,
+      async () => (await import('../lab/scenarios/runner/run-scenario.ts')).runScenario,
       prepareForLab,
     );
   } catch (error) {

@@ -3,7 +3,7 @@ import { join, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defaultRaftOptions } from 'kontiki';
 import { expect, it } from 'vitest';
-import { mutants } from '../lab/zoo/mutants.ts';
+import { mutants } from '../lab/kontiki-tests/zoo/mutants.ts';
 import manifest from '../package.json' with { type: 'json' };
 import { referencePages } from '../tools/reference/pages.ts';
 import { blocksOf } from './support/doc-programs.ts';

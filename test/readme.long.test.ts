@@ -29,7 +29,7 @@ it('the code examples in doc comments run in sequence without errors', async () 
     'src/node/raft-node.ts',
     'src/adapters/prom-client.ts',
     'src/adapters/opentelemetry-producer.ts',
-    'lab/toxiproxy/server.ts',
+    'lab/worlds/toxiproxy/server.ts',
   ];
   const examples: string[] = [];
   for (const file of files) {

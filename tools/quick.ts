@@ -43,7 +43,7 @@ function changedFiles(since: string): string[] | null {
 function typeProjects(changed: readonly string[] | null): string[] {
   const { include }: { include: string[] } = JSON.parse(readFileSync('tsconfig.json', 'utf8'));
   const typedTests = globSync(include.filter((pattern) => /^(test|vitest)/.test(pattern)));
-  const pages = ['lab/report/viewer', 'lab/playground/page'];
+  const pages = ['lab/reports/report/viewer', 'lab/reports/playground/page'];
   const isAffected = changed?.some((file) => typedTests.includes(file)) ?? true;
   return isAffected ? [...pages, 'tsconfig.json'] : pages;
 }

@@ -2,7 +2,7 @@
 import type { ChildProcess } from 'node:child_process';
 import { resolve } from 'node:path';
 import pg from 'pg';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { etcdMembers } from '../etcd.ts';
 import { findPostgres, PostgresServers } from '../support/postgres-servers.ts';
 import { atEnd, retry, settings, type Work } from './measure.ts';

@@ -3,7 +3,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { type Service, type ServiceOptions, start } from 'kontiki/service';
 import { fileStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { callChild, killChild } from '../support/ipc.ts';
 import { MODULE } from './application.ts';
 import { atEnd } from './measure.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { connect } from 'kontiki/client';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { type EtcdSettings, etcdMembers } from '../etcd.ts';
 import type { ParentRequest, Reply } from '../processes/replica-process.ts';
 import { callChild, killChild } from '../support/ipc.ts';

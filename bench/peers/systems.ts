@@ -3,7 +3,7 @@ import { fork } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { bestConnections, startEtcd } from '../etcd.ts';
 import type { BareRequest } from '../processes/bare-process.ts';
 import { startClient } from '../support/external-client.ts';

@@ -2,7 +2,7 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import type { ParentRequest, Reply } from '../processes/replica-process.ts';
 import { callChild } from './ipc.ts';
 import type { Load, Measured } from './load.ts';

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { mkdir, mkdtemp, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Guardian } from '../../lab/world/processes/guardian.ts';
+import { Guardian } from '../../lab/worlds/world/processes/guardian.ts';
 
 const signals = { SIGINT: 130, SIGTERM: 143 } as const;
 

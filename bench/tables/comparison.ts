@@ -4,7 +4,7 @@
 // *trial* therefore starts a fresh cluster of every system, and a result is the median of the trials, with their range.
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import type { Link } from '../distance/workload.ts';
 import { callChild, killChild } from '../support/ipc.ts';
 import { beginStep } from '../support/progress.ts';

@@ -2,11 +2,11 @@ import { fileURLToPath } from 'node:url';
 import type { Page } from 'playwright-core';
 import { expect, it } from 'vitest';
 import { playgroundCommand } from '../../cli/lab/starting/playground.ts';
-import { parseScenario } from '../../lab/parser/parse.ts';
-import { encodeLink } from '../../lab/playground/permalink.ts';
-import { Run } from '../../lab/playground/run.ts';
-import { suggest } from '../../lab/playground/suggest.ts';
-import { runScenario } from '../../lab/runner/run-scenario.ts';
+import { encodeLink } from '../../lab/reports/playground/permalink.ts';
+import { Run } from '../../lab/reports/playground/run.ts';
+import { suggest } from '../../lab/reports/playground/suggest.ts';
+import { parseScenario } from '../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../lab/scenarios/runner/run-scenario.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { itInBrowser } from './browser.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { placementMutants } from '../../lab/zoo/mutants/runtime/placement.ts';
+import { placementMutants } from '../../lab/kontiki-tests/zoo/mutants/runtime/placement.ts';
 import { firstPlacementViolation, runPlacement } from '../lab/zoo/placement-search.ts';
 import { SEED } from '../seed.mjs';
 

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished } from 'vitest';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { itInBrowser } from '../browser/browser.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { Instance, PATIENTLY } from './frameworks/instance.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { driver } from '../service/backup/support.ts';
 import { blocksOf } from '../support/doc-programs.ts';
 

@@ -3,7 +3,7 @@
 
 import { parseScenario, type ServiceUnderFaultsOptions, serviceUnderFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
-import { withRelease } from '../../lab/search/replay-release.ts';
+import { withRelease } from '../../lab/user-tests/search/replay-release.ts';
 import { projectWith, SERVER } from '../cli/lab/scenarios/subject-project.ts';
 import { packedTemplate } from './packed-template.ts';
 

@@ -5,9 +5,9 @@ import { pathToFileURL } from 'node:url';
 const { build, from, count, needed } = JSON.parse(process.argv[2]);
 const load = (file) => import(pathToFileURL(join(build, file)).href);
 const { parseScenario, runScenario } = await load('lab/index.js');
-const { generateService } = await load('lab/features/service/generate.js');
-const { toYaml } = await load('lab/fuzz/candidate.js');
-const { SimulatedRandom } = await load('lab/world/simulated/engine/random.js');
+const { generateService } = await load('lab/scenarios/features/service/generate.js');
+const { toYaml } = await load('lab/kontiki-tests/fuzz/candidate.js');
+const { SimulatedRandom } = await load('lab/worlds/world/simulated/engine/random.js');
 
 async function firstViolation() {
   for (let seed = from; seed < from + count; seed += 1) {

@@ -1,8 +1,8 @@
 import { fork } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { serviceMutants } from '../../lab/zoo/mutants/services/service.ts';
-import { sqlDatabaseMutants } from '../../lab/zoo/mutants/services/sqlite.ts';
+import { serviceMutants } from '../../lab/kontiki-tests/zoo/mutants/services/service.ts';
+import { sqlDatabaseMutants } from '../../lab/kontiki-tests/zoo/mutants/services/sqlite.ts';
 import { packageFolder } from '../../src/tooling/package.ts';
 import { plantedFolder } from '../lab/zoo/mutated-build.ts';
 import { SEED } from '../seed.mjs';

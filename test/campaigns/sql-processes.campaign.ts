@@ -8,7 +8,7 @@ import { SqlClient, type SqlCommand, type SqlQuery } from 'kontiki/sqlite';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { callChild, killChild } from '../../bench/support/ipc.ts';
 import { sqliteDriverName as driver } from '../../bench/support/sqlite-driver.ts';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { valuesOf } from '../sqlite/database/sql-cluster.ts';
 import { kontiki } from '../support/cli.ts';
 import { temporaryFolder } from '../support/folders.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../lab/parser/parse.ts';
-import type * as built from '../../lab/runner/run-on-processes.ts';
+import { parseScenario } from '../../lab/scenarios/parser/parse.ts';
+import type * as built from '../../lab/scenarios/runner/run-on-processes.ts';
 import { builtRelease, noHistory, previousRelease } from '../../tools/releases.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -12,7 +12,7 @@ it('a rolling upgrade from the previous release and back violates no invariant a
   if (release === null) throw new Error(noHistory);
   // Import from the build, because the replica processes run compiled code.
   const { runOnProcesses } = (await import(
-    join(root, 'dist/lab/runner/run-on-processes.js')
+    join(root, 'dist/lab/scenarios/runner/run-on-processes.js')
   )) as typeof built;
   const file = join(root, 'scenarios/rolling-upgrade.yaml');
   const released = join(release, 'dist');

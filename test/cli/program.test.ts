@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { Runner } from '../../cli/lab/scenarios/world.ts';
 import { defineProgram, runProgram } from '../../cli/program.ts';
-import { scenarioJsonSchema } from '../../lab/parser/json-schema.ts';
+import { scenarioJsonSchema } from '../../lab/scenarios/parser/json-schema.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { passedRun } from '../lab/report/run-results.ts';
 import { noRunner, type Outcome, outcomeOf } from '../support/cli.ts';

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { Simulation } from '../../lab/world/simulated/engine/simulation.ts';
+import { Simulation } from '../../lab/worlds/world/simulated/engine/simulation.ts';
 import { AddressHistory } from '../../src/client/address-history.ts';
 import { ClientCall } from '../../src/client/client-call.ts';
 import { Dispatcher } from '../../src/client/dispatcher.ts';

@@ -1,6 +1,6 @@
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { connect, type Dial } from '../../src/client/index.ts';
 import { hooks, RaftHost, type StateMachineHooks } from '../../src/index.ts';
 import { nodeClock } from '../../src/platform/system/node-clock.ts';

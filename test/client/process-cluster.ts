@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type Client, connect } from 'kontiki/client';
 import { expect } from 'vitest';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { certificateOf } from '../transport/certificates.ts';
 

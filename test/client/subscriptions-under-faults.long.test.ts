@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Simulation } from '../../lab/world/simulated/engine/simulation.ts';
+import { Simulation } from '../../lab/worlds/world/simulated/engine/simulation.ts';
 import { snapshotPolicy } from '../../src/index.ts';
 import { Emitter, type Numbered, withStreams } from '../node/subscriptions/streams.ts';
 import { VirtualClient } from './virtual-client.ts';

@@ -1,5 +1,5 @@
-import type { SimulatedClock } from '../../lab/world/simulated/engine/clock.ts';
-import type { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
+import type { SimulatedClock } from '../../lab/worlds/world/simulated/engine/clock.ts';
+import type { SimulatedProcess } from '../../lab/worlds/world/simulated/engine/process.ts';
 import { connect } from '../../src/client/index.ts';
 import type {
   CoordinationCluster,

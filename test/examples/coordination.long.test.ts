@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { initCommand } from '../../cli/lab/starting/init.ts';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { newSecret } from '../../src/transport/tcp/tls/secret.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { temporaryFolder } from '../support/folders.ts';

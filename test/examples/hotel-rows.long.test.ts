@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { transformSync } from 'rolldown/utils';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { findPostgres, PostgresServers } from '../../bench/support/postgres-servers.ts';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { Guide } from '../../tools/operations-campaign/guide.ts';
 import { DIST, started } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished } from 'vitest';
 import { initCommand } from '../../cli/lab/starting/init.ts';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { DIST } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';

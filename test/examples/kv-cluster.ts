@@ -4,7 +4,7 @@ import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { formatMembers, type KvMember } from '../../examples/kv/member-list.ts';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import type { Configuration, Metrics, NodeStatus } from '../../src/index.ts';
 import { eventually as poll } from '../support/waiting.ts';
 import { BlockingProxy } from './blocking-proxy.ts';

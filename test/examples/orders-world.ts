@@ -9,7 +9,7 @@ import {
   Orders,
 } from '../../examples/orders/orders.ts';
 import { type Level, Stock, type StockCommand } from '../../examples/orders/stock.ts';
-import type { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
+import type { SimulatedProcess } from '../../lab/worlds/world/simulated/engine/process.ts';
 import { linksBetween } from '../support/cluster.ts';
 import { clientProcess } from '../support/hosted-cluster.ts';
 import { SimulatedHosts } from '../support/simulated-hosts.ts';

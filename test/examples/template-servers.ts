@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { connect } from 'kontiki/client';
 import { onTestFinished } from 'vitest';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { DIST } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
 

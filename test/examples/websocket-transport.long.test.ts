@@ -4,7 +4,7 @@ import { memoryStorage } from 'kontiki/storage';
 import type { Transport } from 'kontiki/transport';
 import { expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 
 // The program in docs/guide/storage-and-transports.md runs the conformance suite.
 const { WebSocketTransport } = await import(

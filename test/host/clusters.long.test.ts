@@ -3,7 +3,7 @@ import { connect } from 'kontiki/client';
 import { fileStorage, memoryStorage } from 'kontiki/storage';
 import { memoryNetwork, type TransportEvent, tcpTransport } from 'kontiki/transport';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { Total } from '../node/nodes.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { eventually } from '../support/waiting.ts';

@@ -1,4 +1,4 @@
-import type { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
+import type { SimulatedRandom } from '../../lab/worlds/world/simulated/engine/random.ts';
 import type { RaftHost } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
 import type { Node, Options, SimulatedHosts } from '../support/simulated-hosts.ts';

@@ -1,4 +1,4 @@
-import type { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
+import type { SimulatedRandom } from '../../lab/worlds/world/simulated/engine/random.ts';
 import { linksBetween } from '../support/cluster.ts';
 import { type Options, SimulatedHosts } from '../support/simulated-hosts.ts';
 import { HostedGroups } from './hosted-groups.ts';

@@ -3,7 +3,7 @@ import { RaftHost, RaftNode } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { memoryNetwork, tcpTransport } from 'kontiki/transport';
 import { expect, it } from 'vitest';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { Total } from '../node/nodes.ts';
 import { temporaryFolder } from '../support/folders.ts';
 import { electedAmong } from '../support/replicas.ts';

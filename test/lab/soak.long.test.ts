@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { toYaml } from '../../lab/fuzz/candidate.ts';
-import { parseScenario } from '../../lab/parser/parse.ts';
-import { soakDocument } from '../../lab/soak/soak-document.ts';
-import { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
+import { toYaml } from '../../lab/kontiki-tests/fuzz/candidate.ts';
+import { soakDocument } from '../../lab/kontiki-tests/soak/soak-document.ts';
+import { parseScenario } from '../../lab/scenarios/parser/parse.ts';
+import { SimulatedRandom } from '../../lab/worlds/world/simulated/engine/random.ts';
 import { onPlatform } from '../windows.ts';
 
 it('every soak scenario loses one server at a time, and ends with a power loss on all servers and then on one', async () => {

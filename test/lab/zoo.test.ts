@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { mutants } from '../../lab/zoo/mutants.ts';
-import { plant } from '../../lab/zoo/plant.ts';
+import { mutants } from '../../lab/kontiki-tests/zoo/mutants.ts';
+import { plant } from '../../lab/kontiki-tests/zoo/plant.ts';
 import { staleQuotations } from '../../tools/quotations/stale-quotations.ts';
 import { temporaryFolder } from '../support/folders.ts';
 

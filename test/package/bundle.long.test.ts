@@ -262,7 +262,7 @@ describe('the command line', () => {
   it.each(['zoo', 'explore'])('`kontiki %s` loads nothing of the bundle', (command) => {
     const { output, files } = runRecordingLoads([CLI, command, 'unknown'], cwd, dist);
     expect(output).toContain('unknown');
-    expect(files).toContain('lab/zoo/plant.js');
+    expect(files).toContain('lab/kontiki-tests/zoo/plant.js');
     expect(files.filter((file) => file.startsWith('bundle/'))).toEqual([]);
   });
 });

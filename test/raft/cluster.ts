@@ -1,4 +1,4 @@
-import type { FakeDisk, StoredSnapshot } from '../../lab/explore/fake-disk.ts';
+import type { FakeDisk, StoredSnapshot } from '../../lab/kontiki-tests/explore/fake-disk.ts';
 import {
   damageLog,
   fakeDisk,
@@ -11,7 +11,7 @@ import {
   storeSnapshot,
   writeChunk,
   writeOldest,
-} from '../../lab/explore/fake-disk.ts';
+} from '../../lab/kontiki-tests/explore/fake-disk.ts';
 import type {
   ApplyEffect,
   Effect,

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { canonical } from '../../lab/explore/canonical.ts';
+import { canonical } from '../../lab/kontiki-tests/explore/canonical.ts';
 import { describeEffect, describeMessage, describeState } from '../../src/raft/describe.ts';
 import type { Effect } from '../../src/raft/effect.ts';
 import type { Message } from '../../src/raft/message.ts';

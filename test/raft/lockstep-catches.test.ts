@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { snapshotOf, storeSnapshot } from '../../lab/explore/fake-disk.ts';
+import { snapshotOf, storeSnapshot } from '../../lab/kontiki-tests/explore/fake-disk.ts';
 import type { Entry } from '../../src/raft/log/entry.ts';
 import type { Configuration } from '../../src/raft/membership/configuration.ts';
 import { isJoint } from '../../src/raft/membership/configuration.ts';

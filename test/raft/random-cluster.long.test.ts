@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Fact } from '../../lab/explore/monitor.ts';
-import { RandomRun } from '../../lab/explore/random/random-run.ts';
-import { replay } from '../../lab/explore/trace.ts';
+import type { Fact } from '../../lab/kontiki-tests/explore/monitor.ts';
+import { RandomRun } from '../../lab/kontiki-tests/explore/random/random-run.ts';
+import { replay } from '../../lab/kontiki-tests/explore/trace.ts';
 import { describeState } from '../../src/raft/describe.ts';
 import { runs } from '../runs.ts';
 import { SEED } from '../seed.mjs';

@@ -1,4 +1,4 @@
-import { noFloor } from '../../lab/explore/fake-disk.ts';
+import { noFloor } from '../../lab/kontiki-tests/explore/fake-disk.ts';
 import type {
   AbandonSnapshotEffect,
   ApplyEffect,

@@ -8,7 +8,7 @@ import { RaftHost } from 'kontiki';
 import { memoryStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 import { expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { testMachine } from '../lab/cli/test-machine.ts';
 import { runCli } from '../support/cli.ts';
 import { temporaryFolder } from '../support/folders.ts';

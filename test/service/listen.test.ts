@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, createServer, Server } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { until } from '../support/waiting.ts';
 import { started } from './support.ts';
 

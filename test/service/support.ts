@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { type ServiceOptions, start } from 'kontiki/service';
 import { onTestFinished } from 'vitest';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { temporaryFolder } from '../support/folders.ts';
 
 export const DIST = fileURLToPath(new URL('../../dist', import.meta.url));

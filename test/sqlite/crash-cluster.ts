@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { deserialize } from 'node:v8';
 import type { NodeStatus } from 'kontiki';
 import { callChild } from '../../bench/support/ipc.ts';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 
 /** The status of a replica, with the index that its database had when the process started. */
 export type ReplicaStatus = NodeStatus & { readonly storedIndex: number };

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { eventually } from '../examples/kv-cluster.ts';
 import { temporaryFolder } from '../support/folders.ts';
 

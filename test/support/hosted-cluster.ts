@@ -1,5 +1,5 @@
-import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
-import { simulatedDial } from '../../lab/world/simulated/network/dial.ts';
+import { SimulatedProcess } from '../../lab/worlds/world/simulated/engine/process.ts';
+import { simulatedDial } from '../../lab/worlds/world/simulated/network/dial.ts';
 import type { GroupOptions, RaftHost, RaftNode, StateMachine } from '../../src/index.ts';
 import { Cluster, type Link, type ReplicaOptions } from './cluster.ts';
 import { SimulatedHosts } from './simulated-hosts.ts';

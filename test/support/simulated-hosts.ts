@@ -1,8 +1,8 @@
-import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../lab/world/simulated/engine/simulation.ts';
-import { Hardware } from '../../lab/world/simulated/hardware.ts';
-import { SimulatedNetwork } from '../../lab/world/simulated/network/network.ts';
-import { simulatedTransport } from '../../lab/world/simulated/network/transport.ts';
+import { SimulatedProcess } from '../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../lab/worlds/world/simulated/engine/simulation.ts';
+import { Hardware } from '../../lab/worlds/world/simulated/hardware.ts';
+import { SimulatedNetwork } from '../../lab/worlds/world/simulated/network/network.ts';
+import { simulatedTransport } from '../../lab/worlds/world/simulated/network/transport.ts';
 import { type GroupOptions, RaftHost, type RaftHostOptions, type RaftNode } from '../../src/index.ts';
 import { type FileStorageOptions, fileStorage, type StoragePlatform } from '../../src/storage/index.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../src/transport/wire.ts';

@@ -1,6 +1,6 @@
-import { SimulatedClock } from '../../lab/world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../lab/world/simulated/engine/simulation.ts';
+import { SimulatedClock } from '../../lab/worlds/world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../lab/worlds/world/simulated/engine/simulation.ts';
 import { RaftNode } from '../../src/index.ts';
 import type { Message } from '../../src/raft/message.ts';
 import { memoryStorage, type Storage } from '../../src/storage/index.ts';

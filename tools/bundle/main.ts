@@ -25,11 +25,11 @@ await build([
   },
   // Every thread of a user's commands loads this program, so it is one file.
   {
-    input: 'lab/commands/preload/main.ts',
+    input: 'lab/user-tests/commands/preload/main.ts',
     platform: 'node',
     external: /^node:/,
     output: {
-      file: 'dist/lab/commands/preload/main.cjs',
+      file: 'dist/lab/user-tests/commands/preload/main.cjs',
       format: 'cjs',
       comments: false,
     },
@@ -37,16 +37,16 @@ await build([
   // The scripts of the report viewer and the playground are each one file that is inlined into its HTML page,
   // so that the page needs no other file.
   {
-    input: 'lab/report/viewer/main.ts',
+    input: 'lab/reports/report/viewer/main.ts',
     platform: 'browser',
     transform: FOR_BROWSERS,
-    output: { file: 'dist/lab/report/viewer.js', format: 'esm', minify: true },
+    output: { file: 'dist/lab/reports/report/viewer.js', format: 'esm', minify: true },
   },
   {
-    input: 'lab/playground/page/main.tsx',
+    input: 'lab/reports/playground/page/main.tsx',
     platform: 'browser',
     transform: FOR_BROWSERS,
-    tsconfig: 'lab/playground/page/tsconfig.json',
+    tsconfig: 'lab/reports/playground/page/tsconfig.json',
     moduleTypes: { '.css': 'text' },
     output: { dir: 'docs', format: 'iife', minify: true },
     plugins: [asPage('playground.html', 'Kontiki playground')],

@@ -15,10 +15,10 @@ const PROGRAMS = [
   'cli/run-in-process.js',
   'cli/lab/scenarios/run-thread.js',
   'cli/lab/scenarios/machine-search-program.js',
-  'lab/commands/preload/agent.js',
-  'lab/world/processes/replica-program.js',
-  ...readdirSync('lab/features')
-    .map((feature) => `lab/features/${feature}/in-replica.js`)
+  'lab/user-tests/commands/preload/agent.js',
+  'lab/worlds/world/processes/replica-program.js',
+  ...readdirSync('lab/scenarios/features')
+    .map((feature) => `lab/scenarios/features/${feature}/in-replica.js`)
     .filter((file) => existsSync(sourceOf(file))),
 ];
 /** `kontiki/browser` is not among them, because a page must be able to load it as one module. */

@@ -1,7 +1,7 @@
-import { SimulatedClock } from '../../lab/world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
-import type { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
-import type { Simulation } from '../../lab/world/simulated/engine/simulation.ts';
+import { SimulatedClock } from '../../lab/worlds/world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../lab/worlds/world/simulated/engine/process.ts';
+import type { SimulatedRandom } from '../../lab/worlds/world/simulated/engine/random.ts';
+import type { Simulation } from '../../lab/worlds/world/simulated/engine/simulation.ts';
 import type { Client } from '../../src/client/index.ts';
 import type { RaftNode, StateMachine, StateMachineHooks } from '../../src/index.ts';
 import type { Clock } from '../../src/platform/clock.ts';

@@ -1,4 +1,4 @@
-import { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
+import { SimulatedRandom } from '../../lab/worlds/world/simulated/engine/random.ts';
 import type { CallerGroup, Member, Outage, Workload, Write } from './workload.ts';
 
 const DURATION_MS = 30_000;

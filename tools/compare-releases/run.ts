@@ -1,5 +1,5 @@
-import type { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
-import { Simulation } from '../../lab/world/simulated/engine/simulation.ts';
+import type { SimulatedRandom } from '../../lab/worlds/world/simulated/engine/random.ts';
+import { Simulation } from '../../lab/worlds/world/simulated/engine/simulation.ts';
 import type { Build } from './build.ts';
 import { Cluster, type Node } from './cluster.ts';
 import { type Latency, latencyOf } from './latency.ts';

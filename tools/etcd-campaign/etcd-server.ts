@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
-import { Guardian } from '../../lab/world/processes/guardian.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
+import { Guardian } from '../../lab/worlds/world/processes/guardian.ts';
 
 const START_WITHIN_MS = 30_000;
 

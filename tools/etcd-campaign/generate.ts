@@ -1,4 +1,4 @@
-import type { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
+import type { SimulatedRandom } from '../../lab/worlds/world/simulated/engine/random.ts';
 import type { Comparison, Entry, KeySelector, Operation as Step } from '../../src/coordination/index.ts';
 import { HISTORY_REVISIONS, type Operation, type Outcome } from './operations.ts';
 

@@ -1,5 +1,5 @@
-import { freePorts } from '../../lab/world/processes/free-ports.ts';
-import type { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
+import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
+import type { SimulatedRandom } from '../../lab/worlds/world/simulated/engine/random.ts';
 import { connect } from '../../src/client/index.ts';
 import {
   type CoordinationCommand,

@@ -3,7 +3,7 @@ import type { ArgumentsOf, CommandDefinition } from '../../cli/command.ts';
 import type { CliEnvironment } from '../../cli/environment.ts';
 import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
 import { integerOption, SEED_MAX } from '../../cli/option-values.ts';
-import { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
+import { SimulatedRandom } from '../../lab/worlds/world/simulated/engine/random.ts';
 import { formatCount } from '../../src/tooling/quantities.ts';
 import { refuseInput, runTool } from '../tool.ts';
 import { etcdVersion } from './etcd-server.ts';

@@ -1,7 +1,7 @@
 import type { Profiler } from 'node:inspector';
-import type { CandidateOutcome, CandidateRequest } from '../../lab/fuzz/run-candidate.ts';
-import { probes } from '../../lab/fuzz/situations.ts';
-import { poolOf, RUN_LIMITS, type WorkerPool } from '../../lab/fuzz/worker-pool.ts';
+import type { CandidateOutcome, CandidateRequest } from '../../lab/kontiki-tests/fuzz/run-candidate.ts';
+import { probes } from '../../lab/kontiki-tests/fuzz/situations.ts';
+import { poolOf, RUN_LIMITS, type WorkerPool } from '../../lab/kontiki-tests/fuzz/worker-pool.ts';
 import { WorkerThreads } from '../../lab/support/worker-threads.ts';
 
 /** V8's block coverage of each module that ran, by the path of its source file. */

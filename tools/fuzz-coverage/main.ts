@@ -4,7 +4,7 @@ import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
 import { formatReach, formatRuns } from '../../cli/lab/fuzzing/fuzz-output.ts';
 import { integerOption, invalidOption, JOBS_MAX, SEED_MAX } from '../../cli/option-values.ts';
 import { ProgressLine } from '../../cli/progress-line.ts';
-import { runCampaign } from '../../lab/fuzz/campaign.ts';
+import { runCampaign } from '../../lab/kontiki-tests/fuzz/campaign.ts';
 import { formatCount, formatCounted } from '../../src/tooling/quantities.ts';
 import { readBuiltFiles } from '../built-files.ts';
 import { refuseInput, runTool } from '../tool.ts';

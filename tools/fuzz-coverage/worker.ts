@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { Session } from 'node:inspector/promises';
 import { workerData } from 'node:worker_threads';
-import { insertionsOf, installProbes, type Probe } from '../../lab/fuzz/probes.ts';
-import type { CandidateOutcome, CandidateRequest } from '../../lab/fuzz/run-candidate.ts';
+import { insertionsOf, installProbes, type Probe } from '../../lab/kontiki-tests/fuzz/probes.ts';
+import type { CandidateOutcome, CandidateRequest } from '../../lab/kontiki-tests/fuzz/run-candidate.ts';
 import { serveRequests } from '../../lab/support/worker-threads.ts';
 import type { BlockCoverage } from './covered-pool.ts';
 
@@ -15,7 +15,7 @@ await session.post('Profiler.enable');
 await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
 const probes: readonly Probe[] = workerData;
 installProbes(probes);
-const { runCandidate } = await import('../../lab/fuzz/run-candidate.ts');
+const { runCandidate } = await import('../../lab/kontiki-tests/fuzz/run-candidate.ts');
 const build = new URL('../../', import.meta.url).href;
 
 /** Runs a scenario. For null, returns the coverage since the last null. */

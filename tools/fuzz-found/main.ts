@@ -6,9 +6,9 @@ import type { CliEnvironment } from '../../cli/environment.ts';
 import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
 import { integerOption } from '../../cli/option-values.ts';
 import { scratchFolder } from '../../cli/scratch-folder.ts';
-import { parseScenario } from '../../lab/parser/parse.ts';
-import { runScenario } from '../../lab/runner/run-scenario.ts';
-import { plant } from '../../lab/zoo/plant.ts';
+import { plant } from '../../lab/kontiki-tests/zoo/plant.ts';
+import { parseScenario } from '../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../lab/scenarios/runner/run-scenario.ts';
 import { packageFolder } from '../../src/tooling/package.ts';
 import { refuseInput, runTool } from '../tool.ts';
 import { revertedFixes } from './reverted-fixes.ts';
@@ -66,7 +66,7 @@ async function check(
   try {
     plant(mutant, join(packageFolder, 'dist'), copy);
     const mutated: { runScenario: typeof runScenario } = await import(
-      pathToFileURL(join(copy, 'lab/runner/run-scenario.js')).href
+      pathToFileURL(join(copy, 'lab/scenarios/runner/run-scenario.js')).href
     );
     for (const seed of [...named, ...Array.from({ length: seedsMax }, (_, at) => at + 1)]) {
       const options = { seed, tellsSteps: false };

@@ -1,21 +1,25 @@
-import type { Mutant } from '../../lab/zoo/mutant.ts';
-import { mutants } from '../../lab/zoo/mutants.ts';
+import type { Mutant } from '../../lab/kontiki-tests/zoo/mutant.ts';
+import { mutants } from '../../lab/kontiki-tests/zoo/mutants.ts';
 
 /** For each scenario in `scenarios/found`, the mutant that undoes its fix: one of the zoo, or an edit of the build. */
 const reversals: Readonly<Record<string, string | readonly [file: string, find: string, plant: string]>> = {
-  'apply-outlasts-its-node': ['lab/world/simulated/successive-observers.js', 'latest === observer', 'true'],
+  'apply-outlasts-its-node': [
+    'lab/worlds/world/simulated/successive-observers.js',
+    'latest === observer',
+    'true',
+  ],
   'bootstrap-loses-its-first-entry': [
     'src/raft/membership/bootstrap.js',
     '(!lostEntries && votedFor',
     '(false && votedFor',
   ],
   'client-dials-before-a-member-listens': [
-    'lab/world/simulated/network/dial.js',
+    'lab/worlds/world/simulated/network/dial.js',
     '?? address.replace(',
     '?? address ?? address.replace(',
   ],
   'check-behind-a-slow-state': [
-    'lab/features/upgrades/divergence.js',
+    'lab/scenarios/features/upgrades/divergence.js',
     'BACKLOG_COMMANDS = 20',
     'BACKLOG_COMMANDS = 0',
   ],
@@ -29,41 +33,53 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
   'deposed-leader-wins-again': ['src/raft/election/check-quorum.js', 'if (isAnsweredLate &&', 'if (false &&'],
   'due-snapshot-lost-at-restart': ['src/node/snapshots/snapshot-taker.js', 'this.#count(at, 0);', ';'],
   'host-keeps-a-rolled-back-log': [
-    'lab/features/hosts/host-checks.js',
+    'lab/scenarios/features/hosts/host-checks.js',
     "hasFault(scenario, 'old-volume') &&",
     'false &&',
   ],
   'expired-calls-fill-the-queue': ['src/node/proposals/proposal-queue.js', 'list.forgetSettled();', ';'],
   'heir-misses-its-announcement': ['src/node/leadership/fitness-reports.js', '|| hasTransferEnded', ''],
   'idle-leader-wakes-in-the-past': ['src/node/runtime/replica.js', 'core.tick(this.#now(core));', ';'],
-  'job-in-a-full-store': ['lab/features/service/job-workload.js', "error.reason !== 'store-full'", 'true'],
-  'preferred-leader-fails-late': ['lab/features/progress/lasting-faults.js', 'led.length === 0', 'true'],
+  'job-in-a-full-store': [
+    'lab/scenarios/features/service/job-workload.js',
+    "error.reason !== 'store-full'",
+    'true',
+  ],
+  'preferred-leader-fails-late': [
+    'lab/scenarios/features/progress/lasting-faults.js',
+    'led.length === 0',
+    'true',
+  ],
   'received-snapshot-goes-missing': [
-    'lab/world/cluster.js',
+    'lab/worlds/world/cluster.js',
     'this.lostSnapshots.explains(machine, error)',
     'false',
   ],
   'received-snapshot-of-a-service-goes-missing': [
-    'lab/features/service/data-losses.js',
+    'lab/scenarios/features/service/data-losses.js',
     'cluster.lostSnapshots.explains(id, error)',
     'false',
   ],
   'removed-member-returns-for-a-restore': [
-    'lab/features/service/services.js',
+    'lab/scenarios/features/service/services.js',
     '!this.#instances.includes(one)',
     'one.boot !== null && !this.#instances.includes(one)',
   ],
   'learner-lags-behind-the-load': [
-    'lab/features/upgrades/rollout.js',
+    'lab/scenarios/features/upgrades/rollout.js',
     'isPaused = learners.length > 0',
     'isPaused = false',
   ],
   'long-query-stays-with-its-leader': [
-    'lab/features/calls/silent-leader.js',
+    'lab/scenarios/features/calls/silent-leader.js',
     '= hasJustAnswered &&',
     '= false &&',
   ],
-  'moved-group-meets-old-rot': ['lab/checkers/durability/persisted-survives.js', ' && !world.keepsDisk', ''],
+  'moved-group-meets-old-rot': [
+    'lab/worlds/checkers/durability/persisted-survives.js',
+    ' && !world.keepsDisk',
+    '',
+  ],
   'late-commands-fill-the-log': ['src/node/proposals/gate-rules.js', '? urgency : 0', '? urgency : urgency'],
   'late-heartbeat-blocks-bootstrap': [
     'src/node/membership/cluster-startup.js',
@@ -77,7 +93,11 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
   ],
   'lost-leader-event': 'lost-leader-is-not-reported',
   'one-follower-knows-the-rollback': 'rollback-stays-with-a-follower',
-  'only-the-isolated-replica-is-current': ['lab/features/upgrades/divergence.js', '!hasSuccessor', 'false'],
+  'only-the-isolated-replica-is-current': [
+    'lab/scenarios/features/upgrades/divergence.js',
+    '!hasSuccessor',
+    'false',
+  ],
   'plain-address-needs-a-slot': [
     'src/transport/tcp/dial.js',
     "target.id === '' || target.id ===",
@@ -100,7 +120,7 @@ const reversals: Readonly<Record<string, string | readonly [file: string, find: 
     'undefined',
   ],
   'tight-disk-fills-late': [
-    'lab/features/progress/lasting-faults.js',
+    'lab/scenarios/features/progress/lasting-faults.js',
     '!leavesTightDisk(one, leaderships[at - 1])',
     'true',
   ],

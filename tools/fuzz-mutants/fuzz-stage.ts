@@ -1,11 +1,11 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
-import type { Feature } from '../../lab/features/contract.ts';
-import { bucketOf } from '../../lab/fuzz/bucket.ts';
-import { runCampaign } from '../../lab/fuzz/campaign.ts';
-import type { CandidateOutcome } from '../../lab/fuzz/run-candidate.ts';
-import { focusable } from '../../lab/fuzz/situations.ts';
-import { watchdogChecker } from '../../lab/fuzz/worker-pool.ts';
+import { bucketOf } from '../../lab/kontiki-tests/fuzz/bucket.ts';
+import { runCampaign } from '../../lab/kontiki-tests/fuzz/campaign.ts';
+import type { CandidateOutcome } from '../../lab/kontiki-tests/fuzz/run-candidate.ts';
+import { focusable } from '../../lab/kontiki-tests/fuzz/situations.ts';
+import { watchdogChecker } from '../../lab/kontiki-tests/fuzz/worker-pool.ts';
+import type { Feature } from '../../lab/scenarios/features/contract.ts';
 import type { GeneratedMutant } from './generate.ts';
 import type { RunnerAnswer } from './runner.ts';
 import { findCulprit, inBatches, inParallel, type Stage } from './search.ts';

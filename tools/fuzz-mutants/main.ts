@@ -4,9 +4,9 @@ import { type CliEnvironment, untilInterrupted } from '../../cli/environment.ts'
 import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
 import { integerOption, invalidOption, JOBS_MAX, SEED_MAX } from '../../cli/option-values.ts';
 import { ProgressLine } from '../../cli/progress-line.ts';
-import type { Feature } from '../../lab/features/contract.ts';
-import { buildDigest } from '../../lab/fuzz/build-digest.ts';
-import { focusable } from '../../lab/fuzz/situations.ts';
+import { buildDigest } from '../../lab/kontiki-tests/fuzz/build-digest.ts';
+import { focusable } from '../../lab/kontiki-tests/fuzz/situations.ts';
+import type { Feature } from '../../lab/scenarios/features/contract.ts';
 import { packageFolder } from '../../src/tooling/package.ts';
 import { formatCount, formatCounted } from '../../src/tooling/quantities.ts';
 import { readBuiltFiles } from '../built-files.ts';

@@ -1,5 +1,5 @@
 import { messageOf } from '../../cli/environment.ts';
-import { RUN_LIMITS, watchdogChecker } from '../../lab/fuzz/worker-pool.ts';
+import { RUN_LIMITS, watchdogChecker } from '../../lab/kontiki-tests/fuzz/worker-pool.ts';
 import { ThreadLimitExceeded, WorkerThreads } from '../../lab/support/worker-threads.ts';
 import type { MutatedRun, runMutated } from './worker.ts';
 

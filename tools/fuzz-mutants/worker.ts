@@ -1,5 +1,9 @@
-import { RandomRun } from '../../lab/explore/random/random-run.ts';
-import { type CandidateOutcome, type CandidateRequest, runCandidate } from '../../lab/fuzz/run-candidate.ts';
+import { RandomRun } from '../../lab/kontiki-tests/explore/random/random-run.ts';
+import {
+  type CandidateOutcome,
+  type CandidateRequest,
+  runCandidate,
+} from '../../lab/kontiki-tests/fuzz/run-candidate.ts';
 import { serveRequests } from '../../lab/support/worker-threads.ts';
 import { loadedSwitches } from './switches.ts';
 

@@ -1,8 +1,8 @@
 // The entry point of `npm run quotations`.
 import { join } from 'node:path';
 import { exitCode } from '../../cli/exit-code.ts';
-import { probes } from '../../lab/fuzz/situations.ts';
-import { mutants } from '../../lab/zoo/mutants.ts';
+import { probes } from '../../lab/kontiki-tests/fuzz/situations.ts';
+import { mutants } from '../../lab/kontiki-tests/zoo/mutants.ts';
 import { packageFolder } from '../../src/tooling/package.ts';
 import { revertedFixes } from '../fuzz-found/reverted-fixes.ts';
 import { runTool } from '../tool.ts';
@@ -22,8 +22,8 @@ await runTool(definition, async (_, env) => {
     return exitCode.ok;
   }
   env.printError(
-    `${problems.join('\n\n')}\n\nThe paths and lines are those of dist. Update the mutants in lab/zoo/mutants or ` +
-      'tools/fuzz-found/reverted-fixes.ts, including the code that they plant, and the situations in lab/features.\n',
+    `${problems.join('\n\n')}\n\nThe paths and lines are those of dist. Update the mutants in lab/kontiki-tests/zoo/mutants or ` +
+      'tools/fuzz-found/reverted-fixes.ts, including the code that they plant, and the situations in lab/scenarios/features.\n',
   );
   return exitCode.violation;
 });

@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseSync } from 'rolldown/utils';
-import { insertionsOf, type Probe, withProbes } from '../../lab/fuzz/probes.ts';
-import type { Mutant } from '../../lab/zoo/mutant.ts';
-import { linesWith, quotationProblem } from '../../lab/zoo/quotation.ts';
+import { insertionsOf, type Probe, withProbes } from '../../lab/kontiki-tests/fuzz/probes.ts';
+import type { Mutant } from '../../lab/kontiki-tests/zoo/mutant.ts';
+import { linesWith, quotationProblem } from '../../lab/kontiki-tests/zoo/quotation.ts';
 
 /** Returns a message for each quotation of a mutant or situation that does not fit the compiled files in `build`. */
 export function staleQuotations(

@@ -1,7 +1,7 @@
 // `npm run reference`: regenerates the parts of the reference that the code declares.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { scenarioJsonSchema } from '../../lab/parser/json-schema.ts';
+import { scenarioJsonSchema } from '../../lab/scenarios/parser/json-schema.ts';
 import { packageFolder } from '../../src/tooling/package.ts';
 import { referencePages } from './pages.ts';
 

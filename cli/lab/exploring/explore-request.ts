@@ -1,8 +1,8 @@
-import { randomScope } from '../../../lab/explore/random/random-scope.ts';
-import { type Budgets, budgetNames, type Scope } from '../../../lab/explore/scope.ts';
-import { scopes } from '../../../lab/explore/scopes.ts';
-import { parseTrace } from '../../../lab/explore/trace.ts';
-import { mutants } from '../../../lab/zoo/mutants.ts';
+import { randomScope } from '../../../lab/kontiki-tests/explore/random/random-scope.ts';
+import { type Budgets, budgetNames, type Scope } from '../../../lab/kontiki-tests/explore/scope.ts';
+import { scopes } from '../../../lab/kontiki-tests/explore/scopes.ts';
+import { parseTrace } from '../../../lab/kontiki-tests/explore/trace.ts';
+import { mutants } from '../../../lab/kontiki-tests/zoo/mutants.ts';
 import { spellingHint } from '../../../src/common/did-you-mean.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, FileRefused } from '../../environment.ts';

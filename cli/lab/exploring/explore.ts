@@ -2,12 +2,12 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { scheduler } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import * as thisBuild from '../../../lab/explore/index.ts';
-import type { Scope } from '../../../lab/explore/scope.ts';
-import type { Counterexample, Search } from '../../../lab/explore/search.ts';
-import { quote } from '../../../lab/report/replay.ts';
-import { mutants } from '../../../lab/zoo/mutants.ts';
-import { plant } from '../../../lab/zoo/plant.ts';
+import * as thisBuild from '../../../lab/kontiki-tests/explore/index.ts';
+import type { Scope } from '../../../lab/kontiki-tests/explore/scope.ts';
+import type { Counterexample, Search } from '../../../lab/kontiki-tests/explore/search.ts';
+import { mutants } from '../../../lab/kontiki-tests/zoo/mutants.ts';
+import { plant } from '../../../lab/kontiki-tests/zoo/plant.ts';
+import { quote } from '../../../lab/reports/report/replay.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 import { formatCount, formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
 import { table } from '../../../src/tooling/table.ts';
@@ -246,7 +246,7 @@ async function mutatedExplorer(name: string): Promise<Explorer> {
   const copy = scratchFolder(join(packageFolder, '.kontiki'), 'mutant-', 'a mutated copy of the build');
   try {
     plant(mutant, join(packageFolder, 'dist'), copy);
-    return await import(pathToFileURL(join(copy, 'lab', 'explore', 'index.js')).href);
+    return await import(pathToFileURL(join(copy, 'lab', 'kontiki-tests', 'explore', 'index.js')).href);
   } finally {
     rmSync(copy, { recursive: true, force: true });
   }

@@ -4,8 +4,8 @@ import {
   budgetOf,
   replicasOf,
   type Scope,
-} from '../../../lab/explore/scope.ts';
-import type { Search } from '../../../lab/explore/search.ts';
+} from '../../../lab/kontiki-tests/explore/scope.ts';
+import type { Search } from '../../../lab/kontiki-tests/explore/search.ts';
 import { formatCount, formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
 
 /** Why a search ended before it had checked every execution. */

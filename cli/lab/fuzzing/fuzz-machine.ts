@@ -1,10 +1,10 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { TestUndecided } from '../../../lab/support/undecided.ts';
-import { withoutDefinition } from '../../../lab/under-faults/definition.ts';
-import { StateMachineAtFault } from '../../../lab/under-faults/fault.ts';
-import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/under-faults/options.ts';
-import { underFaultsWithin } from '../../../lab/under-faults/under-faults.ts';
+import { withoutDefinition } from '../../../lab/user-tests/under-faults/definition.ts';
+import { StateMachineAtFault } from '../../../lab/user-tests/under-faults/fault.ts';
+import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/user-tests/under-faults/options.ts';
+import { underFaultsWithin } from '../../../lab/user-tests/under-faults/under-faults.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
 import { isDefinition } from '../../../src/definition/internals.ts';
 import { printable } from '../../../src/platform/printable.ts';

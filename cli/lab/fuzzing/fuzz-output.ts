@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join, relative, sep } from 'node:path';
-import type { Violation } from '../../../lab/checkers/checker.ts';
-import type { Progress } from '../../../lab/fuzz/campaign.ts';
-import { counterexampleFile } from '../../../lab/fuzz/counterexample-file.ts';
-import type { Counterexample } from '../../../lab/fuzz/shard-result.ts';
-import { replayCommand } from '../../../lab/report/replay.ts';
+import type { Progress } from '../../../lab/kontiki-tests/fuzz/campaign.ts';
+import { counterexampleFile } from '../../../lab/kontiki-tests/fuzz/counterexample-file.ts';
+import type { Counterexample } from '../../../lab/kontiki-tests/fuzz/shard-result.ts';
+import { replayCommand } from '../../../lab/reports/report/replay.ts';
+import type { Violation } from '../../../lab/worlds/checkers/checker.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import { table } from '../../../src/tooling/table.ts';

@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
-import type { Feature } from '../../../lab/features/contract.ts';
-import { focusable } from '../../../lab/fuzz/situations.ts';
+import { focusable } from '../../../lab/kontiki-tests/fuzz/situations.ts';
+import type { Feature } from '../../../lab/scenarios/features/contract.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { durationOption, integerOption, invalidOption, JOBS_MAX, SEED_MAX } from '../../option-values.ts';

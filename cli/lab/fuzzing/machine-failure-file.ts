@@ -1,9 +1,9 @@
 import { mkdirSync, realpathSync } from 'node:fs';
 import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { quote } from '../../../lab/report/replay.ts';
-import { replayIn } from '../../../lab/under-faults/describe-failure.ts';
-import type { StateMachineAtFault } from '../../../lab/under-faults/fault.ts';
+import { quote } from '../../../lab/reports/report/replay.ts';
+import { replayIn } from '../../../lab/user-tests/under-faults/describe-failure.ts';
+import type { StateMachineAtFault } from '../../../lab/user-tests/under-faults/fault.ts';
 import { type CliEnvironment, messageOf } from '../../environment.ts';
 
 interface Origin {

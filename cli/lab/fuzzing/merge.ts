@@ -1,7 +1,11 @@
-import { sizeOf } from '../../../lab/fuzz/campaign.ts';
-import { counterexampleFile } from '../../../lab/fuzz/counterexample-file.ts';
-import { type Counterexample, parseShardResult, type ShardResult } from '../../../lab/fuzz/shard-result.ts';
-import { formatJunit, type JunitCase } from '../../../lab/report/junit.ts';
+import { sizeOf } from '../../../lab/kontiki-tests/fuzz/campaign.ts';
+import { counterexampleFile } from '../../../lab/kontiki-tests/fuzz/counterexample-file.ts';
+import {
+  type Counterexample,
+  parseShardResult,
+  type ShardResult,
+} from '../../../lab/kontiki-tests/fuzz/shard-result.ts';
+import { formatJunit, type JunitCase } from '../../../lab/reports/report/junit.ts';
 import { printable } from '../../../src/platform/printable.ts';
 import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';

@@ -1,4 +1,4 @@
-import type { Detection } from '../../../lab/zoo/detection.ts';
+import type { Detection } from '../../../lab/kontiki-tests/zoo/detection.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import { table } from '../../../src/tooling/table.ts';
 

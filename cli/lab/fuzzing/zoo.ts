@@ -4,11 +4,11 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { Detection } from '../../../lab/zoo/detection.ts';
-import type { Mutant } from '../../../lab/zoo/mutant.ts';
-import type { MutantRunRequest } from '../../../lab/zoo/mutant-run.ts';
-import { mutants } from '../../../lab/zoo/mutants.ts';
-import { plant } from '../../../lab/zoo/plant.ts';
+import type { Detection } from '../../../lab/kontiki-tests/zoo/detection.ts';
+import type { Mutant } from '../../../lab/kontiki-tests/zoo/mutant.ts';
+import type { MutantRunRequest } from '../../../lab/kontiki-tests/zoo/mutant-run.ts';
+import { mutants } from '../../../lab/kontiki-tests/zoo/mutants.ts';
+import { plant } from '../../../lab/kontiki-tests/zoo/plant.ts';
 import { spellingHint } from '../../../src/common/did-you-mean.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, interruptible, refuse } from '../../environment.ts';
@@ -129,7 +129,7 @@ async function runCampaignInCopy(
   request: MutantRunRequest,
   signal: AbortSignal,
 ): Promise<Detection> {
-  const workerScript = join(copy, 'lab', 'zoo', 'worker.js');
+  const workerScript = join(copy, 'lab', 'kontiki-tests', 'zoo', 'worker.js');
   const { stdout } = await promisify(execFile)(process.execPath, [workerScript, JSON.stringify(request)], {
     signal,
     maxBuffer: 16 * 1024 * 1024,

@@ -1,5 +1,5 @@
-import { wasMachineTooBusy } from '../../../lab/report/machine-too-busy.ts';
-import type { RunResult } from '../../../lab/world/results/run-result.ts';
+import { wasMachineTooBusy } from '../../../lab/reports/report/machine-too-busy.ts';
+import type { RunResult } from '../../../lab/worlds/world/results/run-result.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { findUnsupported, type SubjectKind } from '../../../lab/world/subjects/limits.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { findUnsupported, type SubjectKind } from '../../../lab/worlds/world/subjects/limits.ts';
 import { table } from '../../../src/tooling/table.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';

@@ -3,16 +3,20 @@
 // found, or else the timeline. The user's log lines and breakpoints then belong to that case.
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { Scenario } from '../../../lab/scenario/scenario.ts';
+import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 import {
   resultWithoutCluster,
   type ScenarioPlayOptions,
-} from '../../../lab/under-faults/cluster/scenario-play.ts';
-import { replayIn } from '../../../lab/under-faults/describe-failure.ts';
-import { StateMachineAtFault } from '../../../lab/under-faults/fault.ts';
-import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/under-faults/options.ts';
-import { playOnMachine, type SearchOutcome, underFaults } from '../../../lab/under-faults/under-faults.ts';
-import type { RunResult } from '../../../lab/world/results/run-result.ts';
+} from '../../../lab/user-tests/under-faults/cluster/scenario-play.ts';
+import { replayIn } from '../../../lab/user-tests/under-faults/describe-failure.ts';
+import { StateMachineAtFault } from '../../../lab/user-tests/under-faults/fault.ts';
+import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/user-tests/under-faults/options.ts';
+import {
+  playOnMachine,
+  type SearchOutcome,
+  underFaults,
+} from '../../../lab/user-tests/under-faults/under-faults.ts';
+import type { RunResult } from '../../../lab/worlds/world/results/run-result.ts';
 import { programUrl } from '../../../src/platform/system/node-bundle.ts';
 
 const PROGRAM = programUrl(new URL('./machine-search-program.js', import.meta.url));

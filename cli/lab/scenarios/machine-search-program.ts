@@ -1,7 +1,7 @@
 // The child process in which `kontiki replay --machine` searches without a cluster. See machine-replay.ts.
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { searchWithoutCluster } from '../../../lab/under-faults/under-faults.ts';
+import { searchWithoutCluster } from '../../../lab/user-tests/under-faults/under-faults.ts';
 
 async function search([module = '', seed]: readonly string[]): Promise<void> {
   const { default: options } = await import(pathToFileURL(resolve(module)).href);

@@ -1,9 +1,9 @@
-import { comparisonOf, formatPair, type ParityResult } from '../../../lab/report/parity.ts';
-import { nameOf } from '../../../lab/report/replay.ts';
-import { style } from '../../../lab/report/style.ts';
-import type { Scenario } from '../../../lab/scenario/scenario.ts';
-import { whyNotRunnable } from '../../../lab/world/processes/unsupported-features.ts';
-import { originOf } from '../../../lab/world/results/run-result.ts';
+import { comparisonOf, formatPair, type ParityResult } from '../../../lab/reports/report/parity.ts';
+import { nameOf } from '../../../lab/reports/report/replay.ts';
+import { style } from '../../../lab/reports/report/style.ts';
+import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
+import { whyNotRunnable } from '../../../lab/worlds/world/processes/unsupported-features.ts';
+import { originOf } from '../../../lab/worlds/world/results/run-result.ts';
 import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, interruptible, refuse } from '../../environment.ts';

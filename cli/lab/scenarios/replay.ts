@@ -1,10 +1,10 @@
-import type { WorldObservation } from '../../../lab/checkers/checker.ts';
-import { describeChanges, parseStateParts } from '../../../lab/report/state-parts.ts';
-import { failedWithoutCluster } from '../../../lab/report/without-cluster.ts';
-import { runScenario } from '../../../lab/runner/run-scenario.ts';
-import type { ShownRun } from '../../../lab/service-under-faults/scenario/play-on-application.ts';
-import { describeObservation } from '../../../lab/world/results/describe-observation.ts';
-import type { Injection, RunResult } from '../../../lab/world/results/run-result.ts';
+import { describeChanges, parseStateParts } from '../../../lab/reports/report/state-parts.ts';
+import { failedWithoutCluster } from '../../../lab/reports/report/without-cluster.ts';
+import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
+import type { ShownRun } from '../../../lab/user-tests/service-under-faults/scenario/play-on-application.ts';
+import type { WorldObservation } from '../../../lab/worlds/checkers/checker.ts';
+import { describeObservation } from '../../../lab/worlds/world/results/describe-observation.ts';
+import type { Injection, RunResult } from '../../../lab/worlds/world/results/run-result.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
 import { printableBlock } from '../../../src/platform/printable.ts';
 import { describeState } from '../../../src/raft/describe.ts';

@@ -1,8 +1,8 @@
-import type { ComparedRuns } from '../../../lab/report/comparison/figures.ts';
-import { formatResultsJson } from '../../../lab/report/json.ts';
-import { formatResultsJunit } from '../../../lab/report/junit.ts';
-import { formatPage, type RecordedRun } from '../../../lab/report/page/page.ts';
-import type { RunResult } from '../../../lab/world/results/run-result.ts';
+import type { ComparedRuns } from '../../../lab/reports/report/comparison/figures.ts';
+import { formatResultsJson } from '../../../lab/reports/report/json.ts';
+import { formatResultsJunit } from '../../../lab/reports/report/junit.ts';
+import { formatPage, type RecordedRun } from '../../../lab/reports/report/page/page.ts';
+import type { RunResult } from '../../../lab/worlds/world/results/run-result.ts';
 import { type CliEnvironment, FileRefused, type PreparedFile } from '../../environment.ts';
 
 const formats = { '--json': formatResultsJson, '--junit': formatResultsJunit, '--report': formatPage };

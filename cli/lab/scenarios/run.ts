@@ -1,9 +1,9 @@
-import type { RecordedRun } from '../../../lab/report/page/page.ts';
-import { nameOf, replayCommand } from '../../../lab/report/replay.ts';
-import { style } from '../../../lab/report/style.ts';
-import type { Scenario } from '../../../lab/scenario/scenario.ts';
+import type { RecordedRun } from '../../../lab/reports/report/page/page.ts';
+import { nameOf, replayCommand } from '../../../lab/reports/report/replay.ts';
+import { style } from '../../../lab/reports/report/style.ts';
+import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 import { WorkerThreads } from '../../../lab/support/worker-threads.ts';
-import { originOf } from '../../../lab/world/results/run-result.ts';
+import { originOf } from '../../../lab/worlds/world/results/run-result.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
 import { programUrl } from '../../../src/platform/system/node-bundle.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';

@@ -1,5 +1,5 @@
-import { faultKeys } from '../../../lab/parser/fault-settings.ts';
-import { scenarioJsonSchema } from '../../../lab/parser/json-schema.ts';
+import { faultKeys } from '../../../lab/scenarios/parser/fault-settings.ts';
+import { scenarioJsonSchema } from '../../../lab/scenarios/parser/json-schema.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';

@@ -2,21 +2,21 @@ import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
-import { runOnCommand } from '../../../lab/commands/command-run.ts';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { replayCommand } from '../../../lab/report/replay.ts';
-import type { Scenario } from '../../../lab/scenario/scenario.ts';
-import type { AnyOptions } from '../../../lab/service-under-faults/options.ts';
+import { replayCommand } from '../../../lab/reports/report/replay.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
+import { runOnCommand } from '../../../lab/user-tests/commands/command-run.ts';
+import type { AnyOptions } from '../../../lab/user-tests/service-under-faults/options.ts';
 import {
   type PlayedApplication,
   playOnApplication,
-} from '../../../lab/service-under-faults/scenario/play-on-application.ts';
-import { resultWithoutCluster } from '../../../lab/under-faults/cluster/scenario-play.ts';
-import { StateMachineAtFault } from '../../../lab/under-faults/fault.ts';
-import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/under-faults/options.ts';
-import { playOnMachine } from '../../../lab/under-faults/under-faults.ts';
-import type { RunResult } from '../../../lab/world/results/run-result.ts';
-import { findUnsupported } from '../../../lab/world/subjects/limits.ts';
+} from '../../../lab/user-tests/service-under-faults/scenario/play-on-application.ts';
+import { resultWithoutCluster } from '../../../lab/user-tests/under-faults/cluster/scenario-play.ts';
+import { StateMachineAtFault } from '../../../lab/user-tests/under-faults/fault.ts';
+import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/user-tests/under-faults/options.ts';
+import { playOnMachine } from '../../../lab/user-tests/under-faults/under-faults.ts';
+import type { RunResult } from '../../../lab/worlds/world/results/run-result.ts';
+import { findUnsupported } from '../../../lab/worlds/world/subjects/limits.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 import { typeScriptHint } from '../../../src/tooling/typescript-hint.ts';
 import { messageOf } from '../../environment.ts';

@@ -1,8 +1,8 @@
-import { formatPage } from '../../../lab/report/page/page.ts';
-import type { Style } from '../../../lab/report/style.ts';
-import { row } from '../../../lab/report/terminal.ts';
-import type { Scenario } from '../../../lab/scenario/scenario.ts';
-import type { RunResult } from '../../../lab/world/results/run-result.ts';
+import { formatPage } from '../../../lab/reports/report/page/page.ts';
+import type { Style } from '../../../lab/reports/report/style.ts';
+import { row } from '../../../lab/reports/report/terminal.ts';
+import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
+import type { RunResult } from '../../../lab/worlds/world/results/run-result.ts';
 import { type CliEnvironment, FileRefused } from '../../environment.ts';
 import type { ProgressLine } from '../../progress-line.ts';
 import { type RunRecorder, runsToReport } from './run-recorder.ts';

@@ -1,15 +1,15 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { replayCommand } from '../../../lab/report/replay.ts';
-import { idsUpTo } from '../../../lab/scenario/checks/membership-checks.ts';
-import type { Scenario } from '../../../lab/scenario/scenario.ts';
-import type { ShownRun } from '../../../lab/service-under-faults/scenario/play-on-application.ts';
-import { callToxiproxy } from '../../../lab/toxiproxy/client.ts';
-import { Refusal } from '../../../lab/toxiproxy/refusal.ts';
-import type { ScenarioPlayOptions } from '../../../lab/under-faults/cluster/scenario-play.ts';
-import { whyNotRunnable } from '../../../lab/world/processes/unsupported-features.ts';
-import type { RunResult } from '../../../lab/world/results/run-result.ts';
-import { findMissingWorkers } from '../../../lab/world/subjects/limits.ts';
+import { replayCommand } from '../../../lab/reports/report/replay.ts';
+import { idsUpTo } from '../../../lab/scenarios/scenario/checks/membership-checks.ts';
+import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
+import type { ShownRun } from '../../../lab/user-tests/service-under-faults/scenario/play-on-application.ts';
+import type { ScenarioPlayOptions } from '../../../lab/user-tests/under-faults/cluster/scenario-play.ts';
+import { callToxiproxy } from '../../../lab/worlds/toxiproxy/client.ts';
+import { Refusal } from '../../../lab/worlds/toxiproxy/refusal.ts';
+import { whyNotRunnable } from '../../../lab/worlds/world/processes/unsupported-features.ts';
+import type { RunResult } from '../../../lab/worlds/world/results/run-result.ts';
+import { findMissingWorkers } from '../../../lab/worlds/world/subjects/limits.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { RunArguments } from './run-request.ts';
 
@@ -96,7 +96,7 @@ export async function chooseWorld(
     ...(toxiproxy === undefined ? [] : ['--toxiproxy', toxiproxy]),
     ...replica.flatMap((text) => ['--replica', text]),
   ];
-  const { runOnProcesses } = await import('../../../lab/runner/run-on-processes.ts');
+  const { runOnProcesses } = await import('../../../lab/scenarios/runner/run-on-processes.ts');
   return {
     time: 'real',
     options: repeatOptions,
@@ -126,7 +126,7 @@ export async function chooseWorld(
 async function validateBuild(path: string, build: string): Promise<string | null> {
   if (!existsSync(join(build, 'src', 'index.js')))
     return `found no build in ${path}, expected a folder with dist/src/index.js`;
-  const { checkBuildLoads } = await import('../../../lab/world/processes/builds.ts');
+  const { checkBuildLoads } = await import('../../../lab/worlds/world/processes/builds.ts');
   const problem = await checkBuildLoads(build);
   if (problem === null) return null;
   return `the build in ${path} cannot be run (${problem}): expected a build of Kontiki with its dependencies installed`;

@@ -1,9 +1,9 @@
-import type { WorldObservation } from '../../../lab/checkers/checker.ts';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { type Style, style } from '../../../lab/report/style.ts';
-import { formatVerdict } from '../../../lab/report/terminal.ts';
-import { runScenario } from '../../../lab/runner/run-scenario.ts';
-import type { Injection, RunResult } from '../../../lab/world/results/run-result.ts';
+import { type Style, style } from '../../../lab/reports/report/style.ts';
+import { formatVerdict } from '../../../lab/reports/report/terminal.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
+import type { WorldObservation } from '../../../lab/worlds/checkers/checker.ts';
+import type { Injection, RunResult } from '../../../lab/worlds/world/results/run-result.ts';
 import { formatCount } from '../../../src/tooling/quantities.ts';
 import { type CliEnvironment, untilInterrupted } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';

@@ -1,7 +1,7 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join, relative, resolve } from 'node:path';
-import { quote } from '../../../lab/report/replay.ts';
+import { quote } from '../../../lab/reports/report/replay.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, FileRefused, messageOf } from '../../environment.ts';

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
-import { tokenIn } from '../../../lab/toxiproxy/client.ts';
-import { BadBody, decode } from '../../../lab/toxiproxy/go-json.ts';
-import { Refusal } from '../../../lab/toxiproxy/refusal.ts';
-import { configure, Toxiproxy } from '../../../lab/toxiproxy/server.ts';
-import { reportingTo } from '../../../lab/toxiproxy/upstream-failures.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { tokenIn } from '../../../lab/worlds/toxiproxy/client.ts';
+import { BadBody, decode } from '../../../lab/worlds/toxiproxy/go-json.ts';
+import { Refusal } from '../../../lab/worlds/toxiproxy/refusal.ts';
+import { configure, Toxiproxy } from '../../../lab/worlds/toxiproxy/server.ts';
+import { reportingTo } from '../../../lab/worlds/toxiproxy/upstream-failures.ts';
+import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';
 import { isLoopback } from '../../../src/transport/address.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, FileRefused, interruptible, messageOf, refuse } from '../../environment.ts';

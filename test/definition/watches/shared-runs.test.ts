@@ -2,7 +2,7 @@ import { cell, defineStateMachine } from 'kontiki';
 import { connect } from 'kontiki/client';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { heapWithLimit } from '../../../lab/world/simulated/engine/heap.ts';
+import { heapWithLimit } from '../../../lab/worlds/world/simulated/engine/heap.ts';
 import { nextShared, nextVersioned } from '../../../src/definition/watches/shared-value.ts';
 import { simulatedHeap } from '../../../src/platform/heap.ts';
 import { withCluster } from '../cluster.ts';

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { heapWithLimit } from '../../../lab/world/simulated/engine/heap.ts';
+import { heapWithLimit } from '../../../lab/worlds/world/simulated/engine/heap.ts';
 import { simulatedHeap } from '../../../src/platform/heap.ts';
 import { eventsOf } from './shop.ts';
 

@@ -3,7 +3,7 @@
 import { rejects, strictEqual } from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { openDescriptors } from '../../../dist/lab/world/processes/open-descriptors.js';
+import { openDescriptors } from '../../../dist/lab/worlds/world/processes/open-descriptors.js';
 import { connect } from '../../../dist/src/client/index.js';
 import { RaftHost, snapshotPolicy } from '../../../dist/src/index.js';
 import { nodeStoragePlatform } from '../../../dist/src/storage/disk/storage-platform.js';

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
-import { freePorts } from '../../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../../lab/worlds/world/processes/free-ports.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 
 export interface Sample {

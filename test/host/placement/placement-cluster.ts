@@ -1,7 +1,7 @@
-import { PlacementChecker } from '../../../lab/features/placement/placement-checker.ts';
-import { SimulatedClock } from '../../../lab/world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
-import { simulatedDial } from '../../../lab/world/simulated/network/dial.ts';
+import { PlacementChecker } from '../../../lab/scenarios/features/placement/placement-checker.ts';
+import { SimulatedClock } from '../../../lab/worlds/world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../../lab/worlds/world/simulated/engine/process.ts';
+import { simulatedDial } from '../../../lab/worlds/world/simulated/network/dial.ts';
 import { type Admin, type Client, connect, connectAdmin } from '../../../src/client/index.ts';
 import { type RaftHost, type StateMachine, snapshotPolicy } from '../../../src/index.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';

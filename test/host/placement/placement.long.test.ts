@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
+import { SimulatedProcess } from '../../../lab/worlds/world/simulated/engine/process.ts';
 import { AdminServers, resultOf } from '../../../src/client/admin/admin-servers.ts';
 import { CallScope } from '../../../src/client/admin/call-scope.ts';
 import { connectAdmin, type Placement, PlacementIncomplete } from '../../../src/client/index.ts';

@@ -1,20 +1,23 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { CheckFailed } from '../../../lab/certification/verification/check-failed.ts';
+import { CheckFailed } from '../../../lab/user-tests/certification/verification/check-failed.ts';
 import {
   checkCrashRecovery,
   checkDamageRecovery,
-} from '../../../lab/certification/verification/check-recovery.ts';
-import { cluster, groups } from '../../../lab/certification/verification/content.ts';
+} from '../../../lab/user-tests/certification/verification/check-recovery.ts';
+import { cluster, groups } from '../../../lab/user-tests/certification/verification/content.ts';
 import {
   type Expectation,
   emptyExpectation,
   submitted,
   withGroup,
   withRecoveredLog,
-} from '../../../lab/certification/verification/expectation.ts';
-import { emptyLog, type LogState } from '../../../lab/certification/verification/log-state.ts';
-import type { OpenResult, RecoveredGroup } from '../../../lab/certification/verification/recovered-state.ts';
+} from '../../../lab/user-tests/certification/verification/expectation.ts';
+import { emptyLog, type LogState } from '../../../lab/user-tests/certification/verification/log-state.ts';
+import type {
+  OpenResult,
+  RecoveredGroup,
+} from '../../../lab/user-tests/certification/verification/recovered-state.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import type { LogDamage } from '../../../src/storage/contract.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { DiskModel } from '../../../lab/certification/disk-model/disk-model.ts';
-import { emptyImage, type Image, imageKey } from '../../../lab/certification/disk-model/image.ts';
-import { modelDatabases } from '../../../lab/certification/disk-model/model-databases.ts';
-import { modelDisk } from '../../../lab/certification/disk-model/model-disk.ts';
-import { Process } from '../../../lab/certification/disk-model/process.ts';
-import { crashStates } from '../../../lab/certification/faults/crash-states.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { DiskModel } from '../../../lab/user-tests/certification/disk-model/disk-model.ts';
+import { emptyImage, type Image, imageKey } from '../../../lab/user-tests/certification/disk-model/image.ts';
+import { modelDatabases } from '../../../lab/user-tests/certification/disk-model/model-databases.ts';
+import { modelDisk } from '../../../lab/user-tests/certification/disk-model/model-disk.ts';
+import { Process } from '../../../lab/user-tests/certification/disk-model/process.ts';
+import { crashStates } from '../../../lab/user-tests/certification/faults/crash-states.ts';
+import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);

@@ -1,9 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import type { Image } from '../../../lab/certification/disk-model/image.ts';
-import { RecordedDatabase } from '../../../lab/certification/disk-model/recorded-database.ts';
-import type { Damage } from '../../../lab/certification/faults/damage.ts';
-import { bitFlips, largeDamages, missingFiles } from '../../../lab/certification/faults/file-damages.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import type { Image } from '../../../lab/user-tests/certification/disk-model/image.ts';
+import { RecordedDatabase } from '../../../lab/user-tests/certification/disk-model/recorded-database.ts';
+import type { Damage } from '../../../lab/user-tests/certification/faults/damage.ts';
+import {
+  bitFlips,
+  largeDamages,
+  missingFiles,
+} from '../../../lab/user-tests/certification/faults/file-damages.ts';
+import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';
 
 const random = () => SimulatedRandom.fromSeed(1);
 const imageOf = (files: Record<string, string>, batches: Image['databases'] = new Map()): Image => ({

@@ -1,6 +1,6 @@
-import { certifyAfter } from '../../../lab/certification/certify.ts';
-import type { Workload } from '../../../lab/certification/verification/workload.ts';
 import type { Certification, CertifyOptions } from '../../../lab/index.ts';
+import { certifyAfter } from '../../../lab/user-tests/certification/certify.ts';
+import type { Workload } from '../../../lab/user-tests/certification/verification/workload.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 
 const fill: Workload = ['append to all', ...Array.from({ length: 4 }, () => 'append a long entry' as const)];

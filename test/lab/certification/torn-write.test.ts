@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { outcomesOf } from '../../../lab/certification/faults/torn-write.ts';
+import { outcomesOf } from '../../../lab/user-tests/certification/faults/torn-write.ts';
 
 const text = (bytes: Uint8Array): string => Buffer.from(bytes).toString('latin1').replaceAll('\0', '0');
 const write = (offset: number, data: string) =>

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Checker, Violation } from '../../../lab/checkers/checker.ts';
-import { CheckerSet } from '../../../lab/checkers/checker-set.ts';
-import { standardCheckers } from '../../../lab/checkers/standard-checkers.ts';
-import { History } from '../../../lab/workload/history.ts';
+import type { Checker, Violation } from '../../../lab/worlds/checkers/checker.ts';
+import { CheckerSet } from '../../../lab/worlds/checkers/checker-set.ts';
+import { standardCheckers } from '../../../lab/worlds/checkers/standard-checkers.ts';
+import { History } from '../../../lab/worlds/workload/history.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 
 /** A checker that reports a violation for every observation and counts how often it is called. */

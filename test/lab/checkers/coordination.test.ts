@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { CheckerSet } from '../../../lab/checkers/checker-set.ts';
-import { coordinationCheckers } from '../../../lab/features/coordination/checkers/coordination-checkers.ts';
-import { CoordinationHistory } from '../../../lab/features/coordination/checkers/coordination-history.ts';
-import { LeaseExpiry } from '../../../lab/features/coordination/checkers/lease-expiry.ts';
-import type { CoordinationRecord, Transition } from '../../../lab/features/coordination/records.ts';
-import { parseScenario } from '../../../lab/parser/parse.ts';
+import { coordinationCheckers } from '../../../lab/scenarios/features/coordination/checkers/coordination-checkers.ts';
+import { CoordinationHistory } from '../../../lab/scenarios/features/coordination/checkers/coordination-history.ts';
+import { LeaseExpiry } from '../../../lab/scenarios/features/coordination/checkers/lease-expiry.ts';
+import type { CoordinationRecord, Transition } from '../../../lab/scenarios/features/coordination/records.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { CheckerSet } from '../../../lab/worlds/checkers/checker-set.ts';
 
 type Step = readonly [atMs: number, record: CoordinationRecord | Partial<Transition>];
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { LogTerms } from '../../../lab/checkers/log-terms.ts';
+import { LogTerms } from '../../../lab/worlds/checkers/log-terms.ts';
 
 function logOf(terms: readonly number[]): LogTerms {
   const log = new LogTerms();

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MessageSizes } from '../../../lab/checkers/raft/message-sizes.ts';
+import { MessageSizes } from '../../../lab/worlds/checkers/raft/message-sizes.ts';
 
 function sent(index) {
   const entries = [{ index, term: 1, kind: 'command', payload: Uint8Array.of(1) }];

@@ -1,5 +1,5 @@
-import type { KvResult, Operation } from '../../../lab/workload/history.ts';
-import { History } from '../../../lab/workload/history.ts';
+import type { KvResult, Operation } from '../../../lab/worlds/workload/history.ts';
+import { History } from '../../../lab/worlds/workload/history.ts';
 
 /**
  * Parses a history from a text diagram with one operation per line:

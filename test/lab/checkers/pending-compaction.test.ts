@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { ShadowState } from '../../../lab/checkers/shadow-state.ts';
+import { ShadowState } from '../../../lab/worlds/checkers/shadow-state.ts';
 import type { RecoveredLog, StorageIdentity } from '../../../src/storage/index.ts';
 
 const identity = { id: 'n1', incarnation: '0123456789abcdef', boot: 1 } as StorageIdentity;

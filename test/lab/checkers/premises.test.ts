@@ -1,9 +1,9 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { FailureIsFinal } from '../../../lab/checkers/premises/failure-is-final.ts';
-import { RefusalConfirmed } from '../../../lab/checkers/premises/refusal-confirmed.ts';
-import type { Operation } from '../../../lab/workload/history.ts';
+import { FailureIsFinal } from '../../../lab/worlds/checkers/premises/failure-is-final.ts';
+import { RefusalConfirmed } from '../../../lab/worlds/checkers/premises/refusal-confirmed.ts';
+import type { Operation } from '../../../lab/worlds/workload/history.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 import { command } from '../../raft/sample-log.ts';
@@ -11,7 +11,7 @@ import { command } from '../../raft/sample-log.ts';
 test('the list of safety arguments names only files and checkers that exist, and every premise checker', () => {
   const read = (...path: string[]): string => readFileSync(join(packageFolder, ...path), 'utf8');
   const lab = readdirSync(join(packageFolder, 'lab'), { recursive: true, encoding: 'utf8' })
-    .filter((path) => /^(checkers|features|world).*\.ts$/.test(path))
+    .filter((path) => /^(worlds|scenarios.features).*\.ts$/.test(path))
     .map((path) => read('lab', path))
     .join('\n');
   const rows = [...read('docs/internals/premises.md').matchAll(/^\|[^|]+\| `(.+?)` \| (.+?) \|/gm)];
@@ -23,7 +23,7 @@ test('the list of safety arguments names only files and checkers that exist, and
   expect(checkers.filter((name) => !new RegExp(`name( =|:) '${name}'|^  '${name}':`, 'm').test(lab))).toEqual(
     [],
   );
-  for (const file of readdirSync(join(packageFolder, 'lab/checkers/premises')))
+  for (const file of readdirSync(join(packageFolder, 'lab/worlds/checkers/premises')))
     expect(checkers).toContain(file.replace('.ts', ''));
 });
 

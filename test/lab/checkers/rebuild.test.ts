@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { entriesToRecover, type Holding } from '../../../lab/features/drills/rebuild.ts';
+import { entriesToRecover, type Holding } from '../../../lab/scenarios/features/drills/rebuild.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 
 const voters = ['a', 'b', 'c', 'd', 'e'].map((id) => ({ id, incarnation: '1', address: id }));

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { OPENING } from '../../../lab/features/service/parts/shared-commits/chain.ts';
-import { WatchedCluster } from '../../../lab/features/service/parts/shared-commits/watched-cluster.ts';
+import { OPENING } from '../../../lab/scenarios/features/service/parts/shared-commits/chain.ts';
+import { WatchedCluster } from '../../../lab/scenarios/features/service/parts/shared-commits/watched-cluster.ts';
 import { ClusterLink } from '../../../src/sqlite/database/client/cluster-link.ts';
 import { type Step, stepQuery } from '../../../src/sqlite/database/protocol/steps.ts';
 import { ManualClock } from '../../node/manual-clock.ts';

@@ -1,6 +1,6 @@
-import type { Checker, Violation, WorldObservation } from '../../../lab/checkers/checker.ts';
-import { CheckerSet } from '../../../lab/checkers/checker-set.ts';
-import type { RotTarget } from '../../../lab/scenario/scenario.ts';
+import type { RotTarget } from '../../../lab/scenarios/scenario/scenario.ts';
+import type { Checker, Violation, WorldObservation } from '../../../lab/worlds/checkers/checker.ts';
+import { CheckerSet } from '../../../lab/worlds/checkers/checker-set.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 import type { HardState, LogFloor, MissingEntries, WriteEffect } from '../../../src/raft/effect.ts';
 import { noStall } from '../../../src/raft/election/state.ts';

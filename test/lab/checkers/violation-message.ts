@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Checker } from '../../../lab/checkers/checker.ts';
+import type { Checker } from '../../../lab/worlds/checkers/checker.ts';
 import { Stream } from './stream.ts';
 
 /** Feeds a stream of observations to a checker, and returns the message of its first violation, or null. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { WatchedWriter } from '../../../lab/features/service/parts/shared-commits/direct-steps.ts';
+import { WatchedWriter } from '../../../lab/scenarios/features/service/parts/shared-commits/direct-steps.ts';
 
 /** Returns the problems of a direct step that is sent at this time, after a step whose reply took 40 ms to leave. */
 function problemsOfStepAt(sentAtMs: number): string[] {

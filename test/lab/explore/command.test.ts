@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { scopes } from '../../../lab/explore/scopes.ts';
+import { scopes } from '../../../lab/kontiki-tests/explore/scopes.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { testMachine } from '../cli/test-machine.ts';
 import { explore } from './run-explore.ts';

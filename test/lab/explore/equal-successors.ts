@@ -1,5 +1,5 @@
-import type { Automaton, Machine, Node } from '../../../lab/explore/automaton.ts';
-import type { Model } from '../../../lab/explore/model.ts';
+import type { Automaton, Machine, Node } from '../../../lab/kontiki-tests/explore/automaton.ts';
+import type { Model } from '../../../lab/kontiki-tests/explore/model.ts';
 
 export interface Audit {
   /** The number of pairs of different histories with equal forms that were compared. */

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { scopes } from '../../../lab/explore/scopes.ts';
-import { Search } from '../../../lab/explore/search.ts';
+import { scopes } from '../../../lab/kontiki-tests/explore/scopes.ts';
+import { Search } from '../../../lab/kontiki-tests/explore/search.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { testMachine } from '../cli/test-machine.ts';
 import { auditModel } from './equal-successors.ts';

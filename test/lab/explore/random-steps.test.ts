@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { RandomRun } from '../../../lab/explore/random/random-run.ts';
-import { randomScope } from '../../../lab/explore/random/random-scope.ts';
-import { replay } from '../../../lab/explore/trace.ts';
+import { RandomRun } from '../../../lab/kontiki-tests/explore/random/random-run.ts';
+import { randomScope } from '../../../lab/kontiki-tests/explore/random/random-scope.ts';
+import { replay } from '../../../lab/kontiki-tests/explore/trace.ts';
 
 test.each(['propose n1 -1', 'rewind n1 x', 'change n1 add n9', 'change n1 frob n2', 'crash n1 100000'])(
   'a replay refuses the step "%s" instead of blaming the core',

@@ -1,5 +1,5 @@
-import type { Scope } from '../../../lab/explore/scope.ts';
-import { scopes } from '../../../lab/explore/scopes.ts';
+import type { Scope } from '../../../lab/kontiki-tests/explore/scope.ts';
+import { scopes } from '../../../lab/kontiki-tests/explore/scopes.ts';
 
 /** Returns a shipped scope, with some of its fields replaced. */
 export function scopeNamed(name: string, changes: Partial<Scope> = {}): Scope {

@@ -1,21 +1,21 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Automaton } from '../../../lab/explore/automaton.ts';
-import { Cluster, localFailure } from '../../../lab/explore/cluster.ts';
-import type { Model, Situation } from '../../../lab/explore/model.ts';
-import { stepOf } from '../../../lab/explore/monitor.ts';
-import type { Input, Replica } from '../../../lab/explore/replica.ts';
+import { Automaton } from '../../../lab/kontiki-tests/explore/automaton.ts';
+import { Cluster, localFailure } from '../../../lab/kontiki-tests/explore/cluster.ts';
+import type { Model, Situation } from '../../../lab/kontiki-tests/explore/model.ts';
+import { stepOf } from '../../../lab/kontiki-tests/explore/monitor.ts';
+import type { Input, Replica } from '../../../lab/kontiki-tests/explore/replica.ts';
 import {
   type BudgetName,
   type Budgets,
   budgetOf,
   mayHappen,
   type Scope,
-} from '../../../lab/explore/scope.ts';
-import { scopes } from '../../../lab/explore/scopes.ts';
-import { Search } from '../../../lab/explore/search.ts';
-import { mutants } from '../../../lab/zoo/mutants.ts';
+} from '../../../lab/kontiki-tests/explore/scope.ts';
+import { scopes } from '../../../lab/kontiki-tests/explore/scopes.ts';
+import { Search } from '../../../lab/kontiki-tests/explore/search.ts';
+import { mutants } from '../../../lab/kontiki-tests/zoo/mutants.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 import { type Audit, auditModel, compare } from './equal-successors.ts';
 import { scopeNamed } from './scope-named.ts';
@@ -130,7 +130,7 @@ describe('canonical forms', () => {
   });
 
   test("a checker's memory includes all of its private fields", () => {
-    const folder = join(packageFolder, 'lab', 'checkers');
+    const folder = join(packageFolder, 'lab', 'worlds', 'checkers');
     const sources = readdirSync(folder, { recursive: true, encoding: 'utf8' })
       .filter((file) => file.endsWith('.ts'))
       .map((file) => ({ file, text: readFileSync(join(folder, file), 'utf8') }))

@@ -1,5 +1,5 @@
-import type { ResolvedChange } from '../../../lab/faults/world.ts';
-import type { MembershipWish } from '../../../lab/scenario/scenario.ts';
+import type { MembershipWish } from '../../../lab/scenarios/scenario/scenario.ts';
+import type { ResolvedChange } from '../../../lab/worlds/faults/world.ts';
 
 const nothing = { add: [], addLearners: [], promote: [], replace: [] } as const;
 

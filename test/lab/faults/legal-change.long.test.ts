@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { legalPart, randomChange } from '../../../lab/faults/legal-change.ts';
-import { namedIn } from '../../../lab/faults/membership.ts';
-import type { ResolvedChange } from '../../../lab/faults/world.ts';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { runScenario } from '../../../lab/runner/run-scenario.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
+import { legalPart, randomChange } from '../../../lab/worlds/faults/legal-change.ts';
+import { namedIn } from '../../../lab/worlds/faults/membership.ts';
+import type { ResolvedChange } from '../../../lab/worlds/faults/world.ts';
+import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';
 import { planMembership } from '../../../src/raft/membership/membership-plan.ts';
 import { configurationOf } from '../../support/entries.ts';
 import { emptyChange } from './empty-changes.ts';

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
-import { injectFault, resolveTargets } from '../../../lab/faults/fault.ts';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { runScenario } from '../../../lab/runner/run-scenario.ts';
-import { CheckedCluster } from '../../../lab/world/simulated/checked-cluster.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
+import { injectFault, resolveTargets } from '../../../lab/worlds/faults/fault.ts';
+import { CheckedCluster } from '../../../lab/worlds/world/simulated/checked-cluster.ts';
 
 const run = (text: string, seed = 2) =>
   runScenario(parseScenario({ file: 'more.yaml', text: `duration: 14s\n${text}` }), { seed });

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { injectFault } from '../../../lab/faults/fault.ts';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import type { Fault } from '../../../lab/scenario/scenario.ts';
-import { CheckedCluster } from '../../../lab/world/simulated/checked-cluster.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import type { Fault } from '../../../lab/scenarios/scenario/scenario.ts';
+import { injectFault } from '../../../lab/worlds/faults/fault.ts';
+import { CheckedCluster } from '../../../lab/worlds/world/simulated/checked-cluster.ts';
 
 const scenario = parseScenario({ text: 'duration: 1m', file: 'overlapping.yaml' });
 const on = { kind: 'ids', ids: ['n2'] } as const;

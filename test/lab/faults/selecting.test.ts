@@ -1,11 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { injectFault, resolveTargets } from '../../../lab/faults/fault.ts';
-import { describeChange, namedIn } from '../../../lab/faults/membership.ts';
-import { resolveChange, resolveSelector } from '../../../lab/faults/selectors.ts';
-import type { Link, World } from '../../../lab/faults/world.ts';
-import type { Fault, MembershipWish, PartitionShape, Selector } from '../../../lab/scenario/scenario.ts';
-import { parseSelector } from '../../../lab/scenario/values/selectors.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import type {
+  Fault,
+  MembershipWish,
+  PartitionShape,
+  Selector,
+} from '../../../lab/scenarios/scenario/scenario.ts';
+import { parseSelector } from '../../../lab/scenarios/scenario/values/selectors.ts';
+import { injectFault, resolveTargets } from '../../../lab/worlds/faults/fault.ts';
+import { describeChange, namedIn } from '../../../lab/worlds/faults/membership.ts';
+import { resolveChange, resolveSelector } from '../../../lab/worlds/faults/selectors.ts';
+import type { Link, World } from '../../../lab/worlds/faults/world.ts';
+import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';
 import { emptySpec } from './empty-changes.ts';
 
 const random = SimulatedRandom.fromSeed(1);

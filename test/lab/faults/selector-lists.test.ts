@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { resolveTargets } from '../../../lab/faults/fault.ts';
-import { bindTriggerReplica } from '../../../lab/faults/trigger.ts';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { runScenario } from '../../../lab/runner/run-scenario.ts';
-import { groupsIn } from '../../../lab/scenario/values/selectors.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
+import { groupsIn } from '../../../lab/scenarios/scenario/values/selectors.ts';
+import { resolveTargets } from '../../../lab/worlds/faults/fault.ts';
+import { bindTriggerReplica } from '../../../lab/worlds/faults/trigger.ts';
+import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';
 
 const ids = ['n1', 'n2', 'n3', 'n4', 'n5'];
 const fileWith = (step) => `duration: 4s

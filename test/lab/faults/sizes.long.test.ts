@@ -3,7 +3,7 @@
 
 import { fc, parseScenario, runScenario, serviceUnderFaults, simulate, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
-import { faultKeys } from '../../../lab/parser/fault-settings.ts';
+import { faultKeys } from '../../../lab/scenarios/parser/fault-settings.ts';
 
 interface Case {
   /** The steps of the timeline, without their braces. The first one starts at 2 s. */

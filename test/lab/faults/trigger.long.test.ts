@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import type { WorldObservation } from '../../../lab/checkers/checker.ts';
-import { bindTriggerReplica } from '../../../lab/faults/trigger.ts';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { runScenario } from '../../../lab/runner/run-scenario.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
+import type { WorldObservation } from '../../../lab/worlds/checkers/checker.ts';
+import { bindTriggerReplica } from '../../../lab/worlds/faults/trigger.ts';
 
 const run = (timeline: string, observe?: (observation: WorldObservation) => void) =>
   runScenario(

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { Timeline } from '../../../lab/world/timeline.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { Timeline } from '../../../lab/worlds/world/timeline.ts';
 
 /** Plays steps in a world that has no leader until `electedAtMs`, and returns the written times of the steps as they begin. */
 function orderOf(timesMs: readonly number[], electedAtMs: number, healedAtMs = 20_000): number[] {

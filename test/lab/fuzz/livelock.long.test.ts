@@ -3,9 +3,9 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { scratchFolder } from '../../../cli/scratch-folder.ts';
-import type { Mutant } from '../../../lab/zoo/mutant.ts';
-import { livelockMutants } from '../../../lab/zoo/mutants/consensus/livelocks.ts';
-import { plant } from '../../../lab/zoo/plant.ts';
+import type { Mutant } from '../../../lab/kontiki-tests/zoo/mutant.ts';
+import { livelockMutants } from '../../../lab/kontiki-tests/zoo/mutants/consensus/livelocks.ts';
+import { plant } from '../../../lab/kontiki-tests/zoo/plant.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 
 const storm = livelockMutants.find(({ name }) => name === 'heartbeat-storm') as Mutant;
@@ -26,7 +26,7 @@ function mutatedCli(mutant: Mutant, file: string, limit: RegExp, lowered: string
 it('a message storm ends as a violation, which the saved and the merged scenario reproduce', () => {
   const { copy, kontiki } = mutatedCli(
     storm,
-    'lab/fuzz/run-candidate.js',
+    'lab/kontiki-tests/fuzz/run-candidate.js',
     /(?<=EVENTS_PER_RUN_MAX = )[\d_]+/,
     '10_000',
   );
@@ -52,7 +52,7 @@ it('an endless loop in the core ends as a violation, even with one job', () => {
   const edits = [{ find: 'state.lastRound += 1;', plant: 'while (true);' }];
   const { kontiki } = mutatedCli(
     { ...storm, edits },
-    'lab/fuzz/worker-pool.js',
+    'lab/kontiki-tests/fuzz/worker-pool.js',
     /(?<=cpuMsMax: )[\d_]+/,
     '2_000',
   );

@@ -2,11 +2,15 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { runCampaign } from '../../../lab/fuzz/campaign.ts';
-import type { CandidateOutcome, CandidateRequest, runCandidate } from '../../../lab/fuzz/run-candidate.ts';
-import { poolOf, type WorkerPool } from '../../../lab/fuzz/worker-pool.ts';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { runScenario } from '../../../lab/runner/run-scenario.ts';
+import { runCampaign } from '../../../lab/kontiki-tests/fuzz/campaign.ts';
+import type {
+  CandidateOutcome,
+  CandidateRequest,
+  runCandidate,
+} from '../../../lab/kontiki-tests/fuzz/run-candidate.ts';
+import { poolOf, type WorkerPool } from '../../../lab/kontiki-tests/fuzz/worker-pool.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
 import { WorkerThreads, type WorkerThreadsOptions } from '../../../lab/support/worker-threads.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 

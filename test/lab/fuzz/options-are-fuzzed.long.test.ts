@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { readDocument } from '../../../lab/fuzz/candidate.ts';
-import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
-import type { Scenario } from '../../../lab/scenario/scenario.ts';
-import { clientLimits } from '../../../lab/world/external-client.ts';
-import { nodeSettings, snapshotSettings, storageSettings } from '../../../lab/world/node-settings.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { readDocument } from '../../../lab/kontiki-tests/fuzz/candidate.ts';
+import { generateScenario } from '../../../lab/kontiki-tests/fuzz/generate-scenario.ts';
+import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
+import { clientLimits } from '../../../lab/worlds/world/external-client.ts';
+import { nodeSettings, snapshotSettings, storageSettings } from '../../../lab/worlds/world/node-settings.ts';
+import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';
 
 interface Api {
   /** The interface that declares the options, and its file under `src`. */
@@ -80,7 +80,7 @@ describe('the limits and timeouts of the library', () => {
       const constant = numericOptions(source, name).filter(
         (path) => new Set(given.map((options) => valueAt(options, path))).size === 1,
       );
-      // To fuzz a new option, add it to lab/parser/option-settings.ts and lab/generators/generate-limits.ts.
+      // To fuzz a new option, add it to lab/scenarios/parser/option-settings.ts and lab/scenarios/generators/generate-limits.ts.
       expect(constant).toEqual(Object.keys(exempt));
     },
   );

@@ -1,15 +1,15 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { runCampaign } from '../../../lab/fuzz/campaign.ts';
-import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
-import { insertionsOf, withProbes } from '../../../lab/fuzz/probes.ts';
-import { runCandidate } from '../../../lab/fuzz/run-candidate.ts';
-import { focusable, pairsIn, probes, situationsOf } from '../../../lab/fuzz/situations.ts';
-import { withLikelyTriggers } from '../../../lab/generators/triggers.ts';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { runScenario } from '../../../lab/runner/run-scenario.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { runCampaign } from '../../../lab/kontiki-tests/fuzz/campaign.ts';
+import { generateScenario } from '../../../lab/kontiki-tests/fuzz/generate-scenario.ts';
+import { insertionsOf, withProbes } from '../../../lab/kontiki-tests/fuzz/probes.ts';
+import { runCandidate } from '../../../lab/kontiki-tests/fuzz/run-candidate.ts';
+import { focusable, pairsIn, probes, situationsOf } from '../../../lab/kontiki-tests/fuzz/situations.ts';
+import { withLikelyTriggers } from '../../../lab/scenarios/generators/triggers.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
+import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 
 describe('a probe', () => {

@@ -107,7 +107,7 @@ function numericConstants(folder: string): string[] {
     );
 }
 
-// A new threshold belongs in src/platform/sizes.ts. The compiler then demands its small values in lab/features/sizes.
+// A new threshold belongs in src/platform/sizes.ts. The compiler then demands its small values in lab/scenarios/features/sizes.
 it('each number in the storage and the transport is a size that the fuzzer draws, or has a reason to be fixed', () => {
   const found = ['src/storage', 'src/transport'].flatMap(numericConstants);
   expect(found.sort()).toEqual(Object.values(FIXED).flat().sort());

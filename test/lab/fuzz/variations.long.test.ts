@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import { readDocument } from '../../../lab/fuzz/candidate.ts';
-import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
-import type { ScenarioDocument } from '../../../lab/generators/document.ts';
-import { withServiceableLimits } from '../../../lab/generators/generate-limits.ts';
 import { parseScenario, runScenario, simulate } from '../../../lab/index.ts';
-import type { Operation } from '../../../lab/workload/history.ts';
-import { SteadyMajority } from '../../../lab/world/availability/steady-majority.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
-import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
-import type { ObservedReplicas } from '../../../lab/world/stage.ts';
+import { readDocument } from '../../../lab/kontiki-tests/fuzz/candidate.ts';
+import { generateScenario } from '../../../lab/kontiki-tests/fuzz/generate-scenario.ts';
+import type { ScenarioDocument } from '../../../lab/scenarios/generators/document.ts';
+import { withServiceableLimits } from '../../../lab/scenarios/generators/generate-limits.ts';
+import type { Operation } from '../../../lab/worlds/workload/history.ts';
+import { SteadyMajority } from '../../../lab/worlds/world/availability/steady-majority.ts';
+import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';
+import { Simulation } from '../../../lab/worlds/world/simulated/engine/simulation.ts';
+import type { ObservedReplicas } from '../../../lab/worlds/world/stage.ts';
 import { sizes } from '../../../src/platform/sizes.ts';
 import { counter } from '../simulate/machines.ts';
 

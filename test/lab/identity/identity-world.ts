@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
-import type { WorldObservation } from '../../../lab/checkers/checker.ts';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { allAgree } from '../../../lab/world/availability/agreement.ts';
-import { CheckedCluster } from '../../../lab/world/simulated/checked-cluster.ts';
-import type { SimulatedCluster } from '../../../lab/world/simulated/cluster.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import type { WorldObservation } from '../../../lab/worlds/checkers/checker.ts';
+import { allAgree } from '../../../lab/worlds/world/availability/agreement.ts';
+import { CheckedCluster } from '../../../lab/worlds/world/simulated/checked-cluster.ts';
+import type { SimulatedCluster } from '../../../lab/worlds/world/simulated/cluster.ts';
 import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import type { RaftEvent } from '../../../src/raft/event.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import type { Action } from '../../../lab/playground/action.ts';
+import type { Action } from '../../../lab/reports/playground/action.ts';
 
 const id = fc.integer({ min: 1, max: 7 }).map((number) => `n${number}`);
 

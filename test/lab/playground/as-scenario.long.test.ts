@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { asScenario } from '../../../lab/playground/as-scenario.ts';
-import { decodeLink } from '../../../lab/playground/permalink.ts';
-import { Run } from '../../../lab/playground/run.ts';
-import { runScenario } from '../../../lab/runner/run-scenario.ts';
+import { asScenario } from '../../../lab/reports/playground/as-scenario.ts';
+import { decodeLink } from '../../../lab/reports/playground/permalink.ts';
+import { Run } from '../../../lab/reports/playground/run.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
 import { runs } from '../../runs.ts';
 import { action } from './actions.ts';
 

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { asScenario } from '../../../lab/playground/as-scenario.ts';
-import { explain, traceOf } from '../../../lab/playground/explain.ts';
-import { decodeLink, encodeLink } from '../../../lab/playground/permalink.ts';
-import { Run } from '../../../lab/playground/run.ts';
+import { asScenario } from '../../../lab/reports/playground/as-scenario.ts';
+import { explain, traceOf } from '../../../lab/reports/playground/explain.ts';
+import { decodeLink, encodeLink } from '../../../lab/reports/playground/permalink.ts';
+import { Run } from '../../../lab/reports/playground/run.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
 import { checkInvariants } from '../../../src/raft/invariants.ts';
 import { runs } from '../../runs.ts';
 import { action } from './actions.ts';

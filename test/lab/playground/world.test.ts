@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { explain } from '../../../lab/playground/explain.ts';
-import { World } from '../../../lab/playground/world.ts';
+import { explain } from '../../../lab/reports/playground/explain.ts';
+import { World } from '../../../lab/reports/playground/world.ts';
 import { checkInvariants } from '../../../src/raft/invariants.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { formatResultsJson } from '../../../lab/report/json.ts';
+import { formatResultsJson } from '../../../lab/reports/report/json.ts';
 import { passedRun, violatedRun } from './run-results.ts';
 
 describe('results as JSON', () => {

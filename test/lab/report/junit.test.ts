@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { formatResultsJunit } from '../../../lab/report/junit.ts';
+import { formatResultsJunit } from '../../../lab/reports/report/junit.ts';
 import { passedRun } from '../report/run-results.ts';
 
 const namesOf = (...runs: [scenario: string, file: string][]): string[] | null =>

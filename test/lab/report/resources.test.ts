@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { findGrowth, formatResources } from '../../../lab/report/resources.ts';
+import { findGrowth, formatResources } from '../../../lab/reports/report/resources.ts';
 
 const DAY_MS = 24 * 3600 * 1000;
 

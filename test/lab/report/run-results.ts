@@ -1,4 +1,4 @@
-import type { RunResult } from '../../../lab/world/results/run-result.ts';
+import type { RunResult } from '../../../lab/worlds/world/results/run-result.ts';
 
 /** Returns the result of a passed run, with the given fields overridden. */
 export function passedRun(changes: Partial<RunResult> = {}): RunResult {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { applyChanges, describeChanges, parseStateParts } from '../../../lab/report/state-parts.ts';
+import { applyChanges, describeChanges, parseStateParts } from '../../../lab/reports/report/state-parts.ts';
 
 const follower =
   'n1 follower term=2 votedFor=none leader=n2 log=5(1x1 2x4) commit=4 voters=n1,n2,n3 silent for 12.5 ms reads=2';

@@ -1,8 +1,8 @@
 import { stripVTControlCharacters } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { formatAggregate } from '../../../lab/report/aggregate.ts';
-import { style } from '../../../lab/report/style.ts';
-import { formatVerdict } from '../../../lab/report/terminal.ts';
+import { formatAggregate } from '../../../lab/reports/report/aggregate.ts';
+import { style } from '../../../lab/reports/report/style.ts';
+import { formatVerdict } from '../../../lab/reports/report/terminal.ts';
 import { onPlatform } from '../../windows.ts';
 import { passedRun, undecidedRun, violatedRun } from './run-results.ts';
 

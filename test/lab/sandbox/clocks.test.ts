@@ -3,8 +3,8 @@ import os from 'node:os';
 import zlib from 'node:zlib';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { fc, simulate } from '../../../lab/index.ts';
-import { withEnvironment } from '../../../lab/sandbox/environment.ts';
-import { withSandbox } from '../../../lab/sandbox/sandbox.ts';
+import { withEnvironment } from '../../../lab/user-tests/sandbox/environment.ts';
+import { withSandbox } from '../../../lab/user-tests/sandbox/sandbox.ts';
 import { defineStateMachine, table } from '../../../src/index.ts';
 import { briefly } from '../under-faults/briefly.ts';
 

@@ -1,8 +1,8 @@
 // The sandbox has its own versions of some APIs. Each program here must have the same outcome with those as with the real ones.
 import util from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { withEnvironment } from '../../../lab/sandbox/environment.ts';
-import { withSandbox } from '../../../lab/sandbox/sandbox.ts';
+import { withEnvironment } from '../../../lab/user-tests/sandbox/environment.ts';
+import { withSandbox } from '../../../lab/user-tests/sandbox/sandbox.ts';
 
 /** No program waits for a timer that is this long, so its outcome does not depend on the machine's speed. */
 const LONG_MS = 3_600_000;

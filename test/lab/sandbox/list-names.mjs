@@ -1,10 +1,10 @@
 // Prints the names that this Node.js offers to a program, each with the layers of the sandbox that replace it. It runs in a process of
 // its own, because a test runner adds globals, and loading some of the modules emits warnings.
 import { builtinModules } from 'node:module';
-import { withApplicationSandbox } from '../../../dist/lab/sandbox/application/thread-environment.js';
-import { propertyOf } from '../../../dist/lab/sandbox/patches.js';
-import { withSandbox } from '../../../dist/lab/sandbox/sandbox.js';
-import { observeSources } from '../../../dist/lab/sandbox/state-machine/observe-sources.js';
+import { withApplicationSandbox } from '../../../dist/lab/user-tests/sandbox/application/thread-environment.js';
+import { propertyOf } from '../../../dist/lab/user-tests/sandbox/patches.js';
+import { withSandbox } from '../../../dist/lab/user-tests/sandbox/sandbox.js';
+import { observeSources } from '../../../dist/lab/user-tests/sandbox/state-machine/observe-sources.js';
 
 const load = process.getBuiltinModule;
 const isPublic = (name) => !name.startsWith('_');

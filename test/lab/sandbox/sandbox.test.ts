@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { expect, it } from 'vitest';
-import { withEnvironment } from '../../../lab/sandbox/environment.ts';
-import { type Layer, withSandbox } from '../../../lab/sandbox/sandbox.ts';
+import { withEnvironment } from '../../../lab/user-tests/sandbox/environment.ts';
+import { type Layer, withSandbox } from '../../../lab/user-tests/sandbox/sandbox.ts';
 
 const environment = { now: () => 5, random: () => 0.5 };
 const appending =

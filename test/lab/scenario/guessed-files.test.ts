@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { parseScenario } from '../../../lab/index.ts';
-import { advisedLines } from '../../../lab/parser/other-words.ts';
+import { advisedLines } from '../../../lab/scenarios/parser/other-words.ts';
 
 const steps = (...lines) => `duration: 1m\ntimeline:\n${lines.map((line) => `  - {${line}}`).join('\n')}`;
 

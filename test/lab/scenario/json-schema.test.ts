@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { faultKeys } from '../../../lab/parser/fault-settings.ts';
-import { scenarioJsonSchema } from '../../../lab/parser/json-schema.ts';
+import { faultKeys } from '../../../lab/scenarios/parser/fault-settings.ts';
+import { scenarioJsonSchema } from '../../../lab/scenarios/parser/json-schema.ts';
 
 const file = new URL('../../../schema/scenario.schema.json', import.meta.url);
 

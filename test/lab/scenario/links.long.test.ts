@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { parseScenario, runScenario } from '../../../lab/index.ts';
-import { runOnProcesses } from '../../../lab/runner/run-on-processes.ts';
-import { baselineOf } from '../../../lab/scenario/link-settings.ts';
-import { playOnApplication } from '../../../lab/service-under-faults/scenario/play-on-application.ts';
+import { runOnProcesses } from '../../../lab/scenarios/runner/run-on-processes.ts';
+import { baselineOf } from '../../../lab/scenarios/scenario/link-settings.ts';
+import { playOnApplication } from '../../../lab/user-tests/service-under-faults/scenario/play-on-application.ts';
 
 const WRITES = 'workload: {clients: 1, operations-per-second: 5, mix: {write: 1}}';
 const file = (links, more = '') =>

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parseScenario, runScenario } from '../../../lab/index.ts';
-import { blameLinks } from '../../../lab/world/availability/slow-links.ts';
+import { blameLinks } from '../../../lab/worlds/world/availability/slow-links.ts';
 
 const LIGHT = 'duration: 3s\nworkload: {operations-per-second: 10}\n';
 const run = (text: string) => runScenario(parseScenario(text), { seed: 1 });

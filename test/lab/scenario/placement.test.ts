@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../lab/parser/parse.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
 
 const parse = (cluster: string, rest = '') =>
   parseScenario(`duration: 5s\ncluster: {${cluster}}\nworkload: {placement: {}}\n${rest}`);

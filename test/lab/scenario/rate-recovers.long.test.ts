@@ -1,6 +1,6 @@
 import { parseScenario, runScenario } from 'kontiki/lab';
 import { expect, it } from 'vitest';
-import { RateRecovers } from '../../../lab/features/overload/rate-recovers.ts';
+import { RateRecovers } from '../../../lab/scenarios/features/overload/rate-recovers.ts';
 
 /** Ten calls a second for 200 s, which fail from 2 s until `recoversAtMs`. */
 const checkerOf = (faultTimes: number[], recoversAtMs: number) =>

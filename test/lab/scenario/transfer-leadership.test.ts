@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseScenario } from '../../../lab/parser/parse.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
 
 const parseStep = (settings: string) =>
   parseScenario({ file: 'a.yaml', text: `duration: 9s\ntimeline:\n  - {at: 1s, ${settings}}` }).timeline[0];

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../lab/parser/parse.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
 
 const clean = `description: ''
 duration: 90s

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { formatReplay, parseReplay } from '../../../lab/search/replay-string.ts';
+import { formatReplay, parseReplay } from '../../../lab/user-tests/search/replay-string.ts';
 import { RELEASE } from '../../../src/platform/release.ts';
 
 it('a string has the seed, the run, the ids of its faults and the release', () => {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Budget } from '../../../lab/search/budget.ts';
-import { fewerFaults, shrink } from '../../../lab/search/search.ts';
+import { Budget } from '../../../lab/user-tests/search/budget.ts';
+import { fewerFaults, shrink } from '../../../lab/user-tests/search/search.ts';
 
 type Faults = readonly number[];
 

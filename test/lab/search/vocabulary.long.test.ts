@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { fc, underFaults } from '../../../lab/index.ts';
-import { faultsOf } from '../../../lab/search/vocabulary.ts';
+import { faultsOf } from '../../../lab/user-tests/search/vocabulary.ts';
 import { counter } from '../simulate/machines.ts';
 
 it.each([

@@ -1,6 +1,6 @@
 import { serviceUnderFaults } from 'kontiki/lab';
 import { expect, it } from 'vitest';
-import { faultsOf } from '../../../lab/search/vocabulary.ts';
+import { faultsOf } from '../../../lab/user-tests/search/vocabulary.ts';
 import { applications, type Example } from './applications.ts';
 
 // test/campaigns/service-applications.campaign.ts uses more seeds, and also runs the corrected forms.

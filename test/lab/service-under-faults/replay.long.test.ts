@@ -1,6 +1,6 @@
 import { parseScenario, type ServiceUnderFaultsOptions, serviceUnderFaults } from 'kontiki/lab';
 import { expect, it } from 'vitest';
-import { withRelease } from '../../../lab/search/replay-release.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
 import { SHORT_LEASES, SMALL } from './small-runs.ts';
 
 const paysTwice: ServiceUnderFaultsOptions<{ payments: number }> = {

@@ -13,7 +13,7 @@ import zlib, { gzipSync } from 'node:zlib';
 import { serviceUnderFaults } from 'kontiki/lab';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { sqliteDriverName as driver } from '../../../bench/support/sqlite-driver.ts';
-import { withRelease } from '../../../lab/search/replay-release.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { SMALL } from './small-runs.ts';
 

@@ -1,7 +1,7 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { conductCheckers } from '../../../lab/checkers/conduct-checkers.ts';
-import { premiseCheckers } from '../../../lab/checkers/scenario-checkers.ts';
 import { type FaultStep, parseScenario, simulate } from '../../../lab/index.ts';
+import { conductCheckers } from '../../../lab/worlds/checkers/conduct-checkers.ts';
+import { premiseCheckers } from '../../../lab/worlds/checkers/scenario-checkers.ts';
 import { RaftNode } from '../../../src/index.ts';
 import { counter } from './machines.ts';
 

@@ -1,7 +1,7 @@
 import { expect, expectTypeOf, it } from 'vitest';
-import type { World } from '../../../lab/faults/world.ts';
 import { type FaultStep, fc, simulate } from '../../../lab/index.ts';
-import { parseStep } from '../../../lab/simulate/faults/parse-step.ts';
+import { parseStep } from '../../../lab/user-tests/simulate/faults/parse-step.ts';
+import type { World } from '../../../lab/worlds/faults/world.ts';
 import { Counter, room } from './machines.ts';
 
 it("a script's calls have the types of its state machine", () => {

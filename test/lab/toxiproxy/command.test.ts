@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { validateToxiproxy } from '../../../cli/lab/scenarios/world.ts';
 import { runProgram } from '../../../cli/program.ts';
-import { Toxiproxy } from '../../../lab/toxiproxy/server.ts';
+import { Toxiproxy } from '../../../lab/worlds/toxiproxy/server.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { testMachine } from '../cli/test-machine.ts';
 import { echo, startToxiproxy, TestClient, upstream } from './fixtures.ts';
@@ -143,7 +143,7 @@ it('`POST /populate` ignores toxics, as the original does', async () => {
 });
 
 it('a closed Toxiproxy server does not keep the process alive, even while injected faults have long timers pending', () => {
-  const server = new URL('../../../dist/lab/toxiproxy/server.js', import.meta.url).href;
+  const server = new URL('../../../dist/lab/worlds/toxiproxy/server.js', import.meta.url).href;
   const program = `
     import { connect, createServer } from 'node:net';
     import { Toxiproxy } from '${server}';

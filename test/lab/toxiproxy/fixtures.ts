@@ -1,6 +1,6 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { Toxiproxy } from '../../../lab/toxiproxy/server.ts';
+import { Toxiproxy } from '../../../lab/worlds/toxiproxy/server.ts';
 
 /** The response to a raw HTTP request. */
 export interface HttpResult {

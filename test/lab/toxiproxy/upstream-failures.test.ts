@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { runProgram } from '../../../cli/program.ts';
-import { UpstreamFailures } from '../../../lab/toxiproxy/upstream-failures.ts';
+import { UpstreamFailures } from '../../../lab/worlds/toxiproxy/upstream-failures.ts';
 import { testMachine } from '../cli/test-machine.ts';
 import { startToxiproxy, TestClient, upstream } from './fixtures.ts';
 

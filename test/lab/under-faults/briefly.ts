@@ -1,5 +1,5 @@
-import type { UnderFaultsReport } from '../../../lab/under-faults/options.ts';
-import { underFaultsWithin } from '../../../lab/under-faults/under-faults.ts';
+import type { UnderFaultsReport } from '../../../lab/user-tests/under-faults/options.ts';
+import { underFaultsWithin } from '../../../lab/user-tests/under-faults/under-faults.ts';
 
 /** Like `underFaults`, but only the first sequence runs before the clusters. */
 export function briefly(options: object): Promise<UnderFaultsReport> {

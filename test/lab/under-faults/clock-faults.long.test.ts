@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { cell, defineStateMachine } from 'kontiki';
 import { fc, parseScenario, simulate, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
-import { playOnMachine } from '../../../lab/under-faults/under-faults.ts';
+import { playOnMachine } from '../../../lab/user-tests/under-faults/under-faults.ts';
 
 const HOUR_MS = 3_600_000;
 const NOTE = /The clock went back by [\d.]+ s on n\d.*, and the state machine read it afterwards/;

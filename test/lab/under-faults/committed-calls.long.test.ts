@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto';
 import { CommandRefused, cell, defineStateMachine, table } from 'kontiki';
 import { fc, parseScenario, underFaults } from 'kontiki/lab';
 import { expect, it } from 'vitest';
-import { replayIn } from '../../../lab/under-faults/describe-failure.ts';
-import { parseReplay } from '../../../lab/under-faults/replay.ts';
+import { replayIn } from '../../../lab/user-tests/under-faults/describe-failure.ts';
+import { parseReplay } from '../../../lab/user-tests/under-faults/replay.ts';
 
 const SEATS = 5;
 const TEAMS = ['red', 'blue', 'green'];

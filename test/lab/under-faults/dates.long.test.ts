@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { defineStateMachine, table } from 'kontiki';
 import { fc, simulate, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
-import { withRelease } from '../../../lab/search/replay-release.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
 
 const HOUR_MS = 3_600_000;
 const PHASES = ['long:1', 'large:1:400', 'cluster:1'].map(withRelease);

@@ -2,8 +2,8 @@ import { setImmediate as immediate, scheduler } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { fc, underFaults } from '../../../lab/index.ts';
-import { print } from '../../../lab/search/print.ts';
-import { withRelease } from '../../../lab/search/replay-release.ts';
+import { print } from '../../../lab/user-tests/search/print.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
 import { decodeItems, encodeItems } from '../../../src/index.ts';
 
 /** A replay runs its one case whatever the time, and with no time nothing is shrunk. */

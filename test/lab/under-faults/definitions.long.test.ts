@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { cell, defineStateMachine, table } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { expect, it } from 'vitest';
-import { withRelease } from '../../../lab/search/replay-release.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
 import { hotel } from '../../definition/hotel.ts';
 import { DIST } from '../../service/support.ts';
 import { runCli } from '../../support/cli.ts';

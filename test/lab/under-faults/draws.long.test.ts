@@ -1,7 +1,7 @@
 import { cell, defineStateMachine, table } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
-import { defaultScenario } from '../../../lab/under-faults/cluster/search-clusters.ts';
+import { defaultScenario } from '../../../lab/user-tests/under-faults/cluster/search-clusters.ts';
 
 const HOUR_MS = 3_600_000;
 const none = fc.constant(undefined);

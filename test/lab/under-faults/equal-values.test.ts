@@ -5,8 +5,8 @@ import { text } from 'node:stream/consumers';
 import { MIMEType } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { fc, simulate } from '../../../lab/index.ts';
-import { print, printBriefly, printField } from '../../../lab/search/print.ts';
 import { unreadablePartOf } from '../../../lab/support/revealed.ts';
+import { print, printBriefly, printField } from '../../../lab/user-tests/search/print.ts';
 import { briefly } from './briefly.ts';
 
 const instant = (n) => Temporal.Instant.fromEpochMilliseconds(n);

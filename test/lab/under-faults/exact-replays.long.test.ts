@@ -2,8 +2,8 @@ import { text } from 'node:stream/consumers';
 import { cell, defineStateMachine } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { withRelease } from '../../../lab/search/replay-release.ts';
-import { Budget } from '../../../lab/under-faults/budget.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
+import { Budget } from '../../../lab/user-tests/under-faults/budget.ts';
 import { isInCluster } from './in-cluster.ts';
 
 const UNLIMITED_MS = 600_000;

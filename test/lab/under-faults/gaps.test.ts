@@ -1,7 +1,7 @@
 import { CommandRefused, cell, defineStateMachine } from 'kontiki';
 import { fc } from 'kontiki/lab';
 import { expect, it } from 'vitest';
-import { underFaultsWithin } from '../../../lab/under-faults/under-faults.ts';
+import { underFaultsWithin } from '../../../lab/user-tests/under-faults/under-faults.ts';
 import { briefly } from './briefly.ts';
 
 const add = (db, amount: number) => db.total.set(db.total.get() + amount);

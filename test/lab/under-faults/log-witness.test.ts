@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { type Call, textOf } from '../../../lab/under-faults/cluster/calls.ts';
-import { LogWitness } from '../../../lab/under-faults/cluster/log-witness.ts';
-import { withOperation } from '../../../lab/under-faults/cluster/sent-command.ts';
-import { examineNewInstances } from '../../../lab/under-faults/instance/new-instances.ts';
-import { Subject } from '../../../lab/under-faults/instance/subject.ts';
+import { type Call, textOf } from '../../../lab/user-tests/under-faults/cluster/calls.ts';
+import { LogWitness } from '../../../lab/user-tests/under-faults/cluster/log-witness.ts';
+import { withOperation } from '../../../lab/user-tests/under-faults/cluster/sent-command.ts';
+import { examineNewInstances } from '../../../lab/user-tests/under-faults/instance/new-instances.ts';
+import { Subject } from '../../../lab/user-tests/under-faults/instance/subject.ts';
 
 class Sum {
   total = 0;

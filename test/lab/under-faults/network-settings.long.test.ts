@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { fc, parseScenario, underFaults } from '../../../lab/index.ts';
-import { withRelease } from '../../../lab/search/replay-release.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
 
 /** Runs one cluster with a fixed seed, and returns the number of commands that it applied. */
 async function commandsWith(settings: string, step = 'crash: leader') {

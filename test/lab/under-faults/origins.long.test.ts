@@ -2,7 +2,7 @@ import { CommandRefused, defineStateMachine, table } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { withRelease } from '../../../lab/search/replay-release.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
 import { isInCluster } from './in-cluster.ts';
 
 const tables = { orders: table((order) => order.id) };

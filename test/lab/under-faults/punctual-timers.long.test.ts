@@ -1,8 +1,8 @@
 import { CommandRefused, cell, defineStateMachine, table } from 'kontiki';
 import { fc, simulate, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
-import { withRelease } from '../../../lab/search/replay-release.ts';
-import { stepsBetweenTimers } from '../../../lab/under-faults/timers/timer-stops.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
+import { stepsBetweenTimers } from '../../../lab/user-tests/under-faults/timers/timer-stops.ts';
 
 const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000];
 const replaying = (drawn: string) => ({ replay: withRelease(drawn) });

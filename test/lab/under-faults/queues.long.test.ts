@@ -1,7 +1,7 @@
 import { CommandRefused, defineStateMachine, queue, table } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
-import { withRelease } from '../../../lab/search/replay-release.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
 
 const failureOf = (test) =>
   test.then(

@@ -5,7 +5,7 @@ import { CommandRefused, cell, defineStateMachine, stream, table } from 'kontiki
 import { fc, underFaults } from 'kontiki/lab';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
-import { withRelease } from '../../../lab/search/replay-release.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
 import { DIST } from '../../service/support.ts';
 import { runCli } from '../../support/cli.ts';
 import { temporaryFolder } from '../../support/folders.ts';

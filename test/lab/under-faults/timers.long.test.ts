@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { underFaults } from '../../../lab/index.ts';
-import { withRelease } from '../../../lab/search/replay-release.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
 import { CommandRefused, hooks, type StateMachineHooks, type TimedMeta } from '../../../src/index.ts';
 import { textOf } from '../../support/chunks.ts';
 

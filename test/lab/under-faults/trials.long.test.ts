@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { Level } from 'level';
 import { expect, it } from 'vitest';
 import { parseScenario, replicaDirectory, underFaults } from '../../../lab/index.ts';
-import { withRelease } from '../../../lab/search/replay-release.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
 import {
   hooks,
   type Migration,

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import { parseScenario, StateMachineAtFault, underFaults } from '../../../lab/index.ts';
-import { withRelease } from '../../../lab/search/replay-release.ts';
-import { underFaultsWithin } from '../../../lab/under-faults/under-faults.ts';
+import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
+import { underFaultsWithin } from '../../../lab/user-tests/under-faults/under-faults.ts';
 import type { ApplyMeta } from '../../../src/index.ts';
 import { CommandRefused, InvalidOptions } from '../../../src/index.ts';
 import { textOf } from '../../support/chunks.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { warningsOf } from '../../../lab/under-faults/warnings.ts';
+import { warningsOf } from '../../../lab/user-tests/under-faults/warnings.ts';
 
 const figures = {
   sequences: 50,

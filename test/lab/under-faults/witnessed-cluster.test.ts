@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { defaultScenario } from '../../../lab/under-faults/cluster/search-clusters.ts';
-import { WitnessedCluster } from '../../../lab/under-faults/cluster/witnessed-cluster.ts';
-import { Subject } from '../../../lab/under-faults/instance/subject.ts';
+import { defaultScenario } from '../../../lab/user-tests/under-faults/cluster/search-clusters.ts';
+import { WitnessedCluster } from '../../../lab/user-tests/under-faults/cluster/witnessed-cluster.ts';
+import { Subject } from '../../../lab/user-tests/under-faults/instance/subject.ts';
 
 it('a cluster stops at a time that a rounding error has put just after a whole microsecond', async () => {
   const subject = new Subject({ stateMachine: () => ({ apply() {}, query() {} }), commands: fc.nat() });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { longestOutage } from '../../../lab/workload/availability.ts';
-import type { Operation } from '../../../lab/workload/history.ts';
-import { History } from '../../../lab/workload/history.ts';
+import { longestOutage } from '../../../lab/worlds/workload/availability.ts';
+import type { Operation } from '../../../lab/worlds/workload/history.ts';
+import { History } from '../../../lab/worlds/workload/history.ts';
 
 /**
  * Builds a history of writes. Each row holds the call time, the end time (null if still running), and whether

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { isExcused } from '../../../lab/workload/excused-errors.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { isExcused } from '../../../lab/worlds/workload/excused-errors.ts';
 import {
   CommandRefused,
   InvalidOptions,

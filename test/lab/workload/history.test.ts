@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { describeOperation } from '../../../lab/workload/describe-operation.ts';
-import type { Operation } from '../../../lab/workload/history.ts';
-import { History } from '../../../lab/workload/history.ts';
+import { describeOperation } from '../../../lab/worlds/workload/describe-operation.ts';
+import type { Operation } from '../../../lab/worlds/workload/history.ts';
+import { History } from '../../../lab/worlds/workload/history.ts';
 
 test('the operation history numbers calls and returns in one sequence, which orders them even within a millisecond', () => {
   const history = new History();

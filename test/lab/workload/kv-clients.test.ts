@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { checkLinearizable } from '../../../lab/checkers/history/linearizability.ts';
+import { checkLinearizable } from '../../../lab/worlds/checkers/history/linearizability.ts';
 import { NotLeader, OutcomeUnknown, Overloaded } from '../../../src/common/errors.ts';
 import type { Answer } from './one-register.ts';
 import { OneRegister } from './one-register.ts';

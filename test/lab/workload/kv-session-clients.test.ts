@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { KvResult } from '../../../lab/workload/history.ts';
-import type { KvCommand } from '../../../lab/workload/kv.ts';
-import { KvClients } from '../../../lab/workload/kv-clients.ts';
-import { SimulatedClock } from '../../../lab/world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
+import type { KvResult } from '../../../lab/worlds/workload/history.ts';
+import type { KvCommand } from '../../../lab/worlds/workload/kv.ts';
+import { KvClients } from '../../../lab/worlds/workload/kv-clients.ts';
+import { SimulatedClock } from '../../../lab/worlds/world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../../lab/worlds/world/simulated/engine/simulation.ts';
 import { NotLeader, OutcomeUnknown, SessionExpired } from '../../../src/common/errors.ts';
 import type { SessionToken } from '../../../src/node/sessions/session-token.ts';
 import { spec } from './one-register.ts';

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { digestValue, mixBytes, startDigest } from '../../../lab/workload/digest.ts';
-import type { KvCommand } from '../../../lab/workload/kv.ts';
-import { isKvCommand, KvStateMachine } from '../../../lab/workload/kv.ts';
+import { digestValue, mixBytes, startDigest } from '../../../lab/worlds/workload/digest.ts';
+import type { KvCommand } from '../../../lab/worlds/workload/kv.ts';
+import { isKvCommand, KvStateMachine } from '../../../lab/worlds/workload/kv.ts';
 import { inPieces } from '../../support/chunks.ts';
 
 const command = fc.oneof(

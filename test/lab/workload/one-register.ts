@@ -1,11 +1,11 @@
-import type { WorkloadSpec } from '../../../lab/scenario/scenario.ts';
-import type { KvResult } from '../../../lab/workload/history.ts';
-import { type KvCommand, type KvQuery, KvStateMachine } from '../../../lab/workload/kv.ts';
-import { KvClients } from '../../../lab/workload/kv-clients.ts';
-import type { ClientTarget } from '../../../lab/workload/kv-target.ts';
-import { SimulatedClock } from '../../../lab/world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
+import type { WorkloadSpec } from '../../../lab/scenarios/scenario/scenario.ts';
+import type { KvResult } from '../../../lab/worlds/workload/history.ts';
+import { type KvCommand, type KvQuery, KvStateMachine } from '../../../lab/worlds/workload/kv.ts';
+import { KvClients } from '../../../lab/worlds/workload/kv-clients.ts';
+import type { ClientTarget } from '../../../lab/worlds/workload/kv-target.ts';
+import { SimulatedClock } from '../../../lab/worlds/world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../../lab/worlds/world/simulated/engine/simulation.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 
 export const spec: WorkloadSpec = {

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { fc, parseScenario, runScenario, scenarioJsonSchema } from '../../../lab/index.ts';
-import { parseForRun } from '../../../lab/parser/parse.ts';
-import { formatAggregate, formatBriefly } from '../../../lab/report/aggregate.ts';
-import { formatResultsJson } from '../../../lab/report/json.ts';
-import { formatResultsJunit } from '../../../lab/report/junit.ts';
-import { formatPage } from '../../../lab/report/page/page.ts';
-import { formatPair } from '../../../lab/report/parity.ts';
-import { style } from '../../../lab/report/style.ts';
-import { formatVerdict } from '../../../lab/report/terminal.ts';
-import { playOnApplication } from '../../../lab/service-under-faults/scenario/play-on-application.ts';
-import { playOnMachine } from '../../../lab/under-faults/under-faults.ts';
-import { checkersOfExpect } from '../../../lab/world/expectations.ts';
+import { formatAggregate, formatBriefly } from '../../../lab/reports/report/aggregate.ts';
+import { formatResultsJson } from '../../../lab/reports/report/json.ts';
+import { formatResultsJunit } from '../../../lab/reports/report/junit.ts';
+import { formatPage } from '../../../lab/reports/report/page/page.ts';
+import { formatPair } from '../../../lab/reports/report/parity.ts';
+import { style } from '../../../lab/reports/report/style.ts';
+import { formatVerdict } from '../../../lab/reports/report/terminal.ts';
+import { parseForRun } from '../../../lab/scenarios/parser/parse.ts';
+import { playOnApplication } from '../../../lab/user-tests/service-under-faults/scenario/play-on-application.ts';
+import { playOnMachine } from '../../../lab/user-tests/under-faults/under-faults.ts';
+import { checkersOfExpect } from '../../../lab/worlds/world/expectations.ts';
 
 const plain = style(false);
 const run = (text, seed = 1) => runScenario(parseScenario(text), { seed, tellsSteps: false });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { GroupView } from '../../../lab/world/group-view.ts';
+import { GroupView } from '../../../lab/worlds/world/group-view.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 
 const memberAt = (address: string) => ({ id: address, incarnation: '00000000000000aa', address });

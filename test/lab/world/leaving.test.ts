@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { runScenario } from '../../../lab/runner/run-scenario.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
 
 it('a replica that crashes while it is being removed is restarted, because committing its removal may need it', async () => {
   const text = `

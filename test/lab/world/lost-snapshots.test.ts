@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { LostSnapshots } from '../../../lab/world/fault-effects/lost-snapshots.ts';
+import { LostSnapshots } from '../../../lab/worlds/world/fault-effects/lost-snapshots.ts';
 import { Retired } from '../../../src/common/errors.ts';
 
 const stored = (origin) => (lost) =>

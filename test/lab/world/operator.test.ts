@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { ResolvedChange } from '../../../lab/faults/world.ts';
-import { isApplied, Operator } from '../../../lab/world/membership/operator.ts';
-import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
+import type { ResolvedChange } from '../../../lab/worlds/faults/world.ts';
+import { isApplied, Operator } from '../../../lab/worlds/world/membership/operator.ts';
+import { Simulation } from '../../../lab/worlds/world/simulated/engine/simulation.ts';
 import { MembershipAborted, MembershipRefused, OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';

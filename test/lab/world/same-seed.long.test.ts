@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { expect, it } from 'vitest';
-import type { WorldObservation } from '../../../lab/checkers/checker.ts';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { runScenario } from '../../../lab/runner/run-scenario.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
+import type { WorldObservation } from '../../../lab/worlds/checkers/checker.ts';
 
 const text = `
 cluster: {backend: level, codec: gzip, snapshots: {entries: 20, keep-entries: 5}}

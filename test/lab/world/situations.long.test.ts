@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import type { WorldObservation } from '../../../lab/checkers/checker.ts';
-import { parseScenario } from '../../../lab/parser/parse.ts';
-import { runScenario } from '../../../lab/runner/run-scenario.ts';
-import type { Scenario } from '../../../lab/scenario/scenario.ts';
-import { CheckedCluster } from '../../../lab/world/simulated/checked-cluster.ts';
+import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
+import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
+import type { WorldObservation } from '../../../lab/worlds/checkers/checker.ts';
+import { CheckedCluster } from '../../../lab/worlds/world/simulated/checked-cluster.ts';
 
 const scenario = (text: string): Scenario => parseScenario({ file: 'situations.yaml', text });
 

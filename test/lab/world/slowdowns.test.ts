@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Slowdowns } from '../../../lab/world/fault-effects/slowdowns.ts';
+import { Slowdowns } from '../../../lab/worlds/world/fault-effects/slowdowns.ts';
 
 it.each([
   { delayMs: 900, healedAtMs: 0, doneAtMs: 900 },

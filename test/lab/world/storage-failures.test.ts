@@ -1,8 +1,12 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { parseScenario, runScenario } from '../../../lab/index.ts';
-import { deviceError } from '../../../lab/world/simulated/disk/device.ts';
-import { SimulatedMachine } from '../../../lab/world/simulated/machine.ts';
-import { type Rot, stemsFromIoError, stemsFromRot } from '../../../lab/world/simulated/storage-faults.ts';
+import { deviceError } from '../../../lab/worlds/world/simulated/disk/device.ts';
+import { SimulatedMachine } from '../../../lab/worlds/world/simulated/machine.ts';
+import {
+  type Rot,
+  stemsFromIoError,
+  stemsFromRot,
+} from '../../../lab/worlds/world/simulated/storage-faults.ts';
 import { RaftNode } from '../../../src/node/raft-node.ts';
 import { BlockDamaged } from '../../../src/storage/block-damaged.ts';
 import { GroupLog } from '../../../src/storage/disk/log/group-log.ts';

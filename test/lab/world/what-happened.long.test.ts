@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseScenario, type RunResult, runScenario } from '../../../lab/index.ts';
-import { style } from '../../../lab/report/style.ts';
-import { formatVerdict } from '../../../lab/report/terminal.ts';
+import { style } from '../../../lab/reports/report/style.ts';
+import { formatVerdict } from '../../../lab/reports/report/terminal.ts';
 
 function run(steps: string, { cluster = '', more = '' } = {}): Promise<RunResult> {
   const text = `duration: 2s

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { callersFeature } from '../../../lab/features/callers/feature.ts';
-import { toYaml } from '../../../lab/fuzz/candidate.ts';
-import { RunSchedule } from '../../../lab/fuzz/run-schedule.ts';
 import { parseScenario, runScenario } from '../../../lab/index.ts';
-import { callerMutants } from '../../../lab/zoo/mutants/services/callers.ts';
+import { toYaml } from '../../../lab/kontiki-tests/fuzz/candidate.ts';
+import { RunSchedule } from '../../../lab/kontiki-tests/fuzz/run-schedule.ts';
+import { callerMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/callers.ts';
+import { callersFeature } from '../../../lab/scenarios/features/callers/feature.ts';
 import { mutatedBuild } from './mutated-build.ts';
 
 const cases = [

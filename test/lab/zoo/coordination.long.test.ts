@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { whileLeaderMutants } from '../../../lab/zoo/mutants/runtime/while-leader.ts';
-import { coordinationMutants } from '../../../lab/zoo/mutants/services/coordination.ts';
+import { whileLeaderMutants } from '../../../lab/kontiki-tests/zoo/mutants/runtime/while-leader.ts';
+import { coordinationMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/coordination.ts';
 import { coordinationCases } from './coordination-scenarios.ts';
 import { firstViolation } from './first-violation.ts';
 import { mutatedBuild } from './mutated-build.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { definitionMutants } from '../../../lab/zoo/mutants/services/definitions.ts';
+import { definitionMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/definitions.ts';
 import { firstViolation } from './first-violation.ts';
 import { mutatedBuild } from './mutated-build.ts';
 

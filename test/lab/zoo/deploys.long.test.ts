@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { toYaml } from '../../../lab/fuzz/candidate.ts';
-import { RunSchedule } from '../../../lab/fuzz/run-schedule.ts';
-import { focusable } from '../../../lab/fuzz/situations.ts';
 import * as lab from '../../../lab/index.ts';
+import { toYaml } from '../../../lab/kontiki-tests/fuzz/candidate.ts';
+import { RunSchedule } from '../../../lab/kontiki-tests/fuzz/run-schedule.ts';
+import { focusable } from '../../../lab/kontiki-tests/fuzz/situations.ts';
 import { mutatedBuild } from './mutated-build.ts';
 
 it.each([

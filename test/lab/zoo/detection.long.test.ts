@@ -2,19 +2,22 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { CertifyOptions } from '../../../lab/index.ts';
-import { formatPage } from '../../../lab/report/page/page.ts';
-import { RunRecording } from '../../../lab/report/page/run-recording.ts';
-import { readRequestMutants } from '../../../lab/zoo/mutants/consensus/read-requests.ts';
-import { placementMutants } from '../../../lab/zoo/mutants/runtime/placement.ts';
-import { progressMutants } from '../../../lab/zoo/mutants/runtime/progress.ts';
-import { callerMutants } from '../../../lab/zoo/mutants/services/callers.ts';
-import { deployMutants } from '../../../lab/zoo/mutants/services/deploys.ts';
-import { guidePathMutants } from '../../../lab/zoo/mutants/services/guide-path.ts';
-import { serviceMutants } from '../../../lab/zoo/mutants/services/service.ts';
-import { sqlDatabaseMutants } from '../../../lab/zoo/mutants/services/sqlite.ts';
-import { staleWatchMutants, watchesMutants } from '../../../lab/zoo/mutants/services/watches.ts';
-import { writesMutants } from '../../../lab/zoo/mutants/services/writes.ts';
-import { mutants } from '../../../lab/zoo/mutants.ts';
+import { readRequestMutants } from '../../../lab/kontiki-tests/zoo/mutants/consensus/read-requests.ts';
+import { placementMutants } from '../../../lab/kontiki-tests/zoo/mutants/runtime/placement.ts';
+import { progressMutants } from '../../../lab/kontiki-tests/zoo/mutants/runtime/progress.ts';
+import { callerMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/callers.ts';
+import { deployMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/deploys.ts';
+import { guidePathMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/guide-path.ts';
+import { serviceMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/service.ts';
+import { sqlDatabaseMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/sqlite.ts';
+import {
+  staleWatchMutants,
+  watchesMutants,
+} from '../../../lab/kontiki-tests/zoo/mutants/services/watches.ts';
+import { writesMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/writes.ts';
+import { mutants } from '../../../lab/kontiki-tests/zoo/mutants.ts';
+import { formatPage } from '../../../lab/reports/report/page/page.ts';
+import { RunRecording } from '../../../lab/reports/report/page/run-recording.ts';
 import { sqliteStateMachine } from '../../../src/sqlite/index.ts';
 import type { FileStorageOptions } from '../../../src/storage/index.ts';
 import { itInBrowser } from '../../browser/browser.ts';

@@ -1,4 +1,4 @@
-import type { RunResult } from '../../../lab/world/results/run-result.ts';
+import type { RunResult } from '../../../lab/worlds/world/results/run-result.ts';
 import type { MutatedBuild } from './mutated-build.ts';
 
 /**

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { toYaml } from '../../../lab/fuzz/candidate.ts';
-import { RunSchedule } from '../../../lab/fuzz/run-schedule.ts';
-import { focusable } from '../../../lab/fuzz/situations.ts';
 import { parseScenario, runScenario } from '../../../lab/index.ts';
-import { guidePathMutants } from '../../../lab/zoo/mutants/services/guide-path.ts';
+import { toYaml } from '../../../lab/kontiki-tests/fuzz/candidate.ts';
+import { RunSchedule } from '../../../lab/kontiki-tests/fuzz/run-schedule.ts';
+import { focusable } from '../../../lab/kontiki-tests/fuzz/situations.ts';
+import { guidePathMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/guide-path.ts';
 import { mutatedBuild } from './mutated-build.ts';
 
 const cases = [

@@ -3,13 +3,13 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { onTestFinished } from 'vitest';
 import { scratchFolder } from '../../../cli/scratch-folder.ts';
-import { mutants } from '../../../lab/zoo/mutants.ts';
-import { plant } from '../../../lab/zoo/plant.ts';
+import { mutants } from '../../../lab/kontiki-tests/zoo/mutants.ts';
+import { plant } from '../../../lab/kontiki-tests/zoo/plant.ts';
 import { packageFolder } from '../../../src/tooling/package.ts';
 
 /** The exports of a mutated build that tests use. */
 export type MutatedBuild = typeof import('../../../lab/index.ts') &
-  typeof import('../../../lab/certification/certify.ts') &
+  typeof import('../../../lab/user-tests/certification/certify.ts') &
   typeof import('../../../src/storage/index.ts');
 
 /** Plants the named mutant in a copy of the build and imports that copy. It is deleted after the test. */
@@ -17,7 +17,7 @@ export async function mutatedBuild(name: string): Promise<MutatedBuild> {
   const load = plantedCopy(name);
   return {
     ...(await load('lab/index.js')),
-    ...(await load('lab/certification/certify.js')),
+    ...(await load('lab/user-tests/certification/certify.js')),
     ...(await load('src/storage/index.js')),
   };
 }

@@ -1,7 +1,7 @@
-import { generatePlacement } from '../../../lab/features/placement/generate.ts';
-import { toYaml } from '../../../lab/fuzz/candidate.ts';
 import * as ownBuild from '../../../lab/index.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { toYaml } from '../../../lab/kontiki-tests/fuzz/candidate.ts';
+import { generatePlacement } from '../../../lab/scenarios/features/placement/generate.ts';
+import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';
 import { mutatedBuild } from './mutated-build.ts';
 
 /** Runs the placement scenario of a seed, and counts the copies of the first group that the spare hosts opened. */

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { queuesFeature } from '../../../lab/features/queues/feature.ts';
-import { toYaml } from '../../../lab/fuzz/candidate.ts';
-import { RunSchedule } from '../../../lab/fuzz/run-schedule.ts';
 import { parseScenario, runScenario } from '../../../lab/index.ts';
-import { queueMutants } from '../../../lab/zoo/mutants/services/queues.ts';
+import { toYaml } from '../../../lab/kontiki-tests/fuzz/candidate.ts';
+import { RunSchedule } from '../../../lab/kontiki-tests/fuzz/run-schedule.ts';
+import { queueMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/queues.ts';
+import { queuesFeature } from '../../../lab/scenarios/features/queues/feature.ts';
 import { mutatedBuild } from './mutated-build.ts';
 
 const cases = [

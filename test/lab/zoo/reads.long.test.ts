@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import * as lab from '../../../lab/index.ts';
-import { readRequestMutants } from '../../../lab/zoo/mutants/consensus/read-requests.ts';
+import { readRequestMutants } from '../../../lab/kontiki-tests/zoo/mutants/consensus/read-requests.ts';
 import { explore } from '../explore/run-explore.ts';
 import { firstViolation } from './first-violation.ts';
 import { mutatedBuild } from './mutated-build.ts';

@@ -1,7 +1,7 @@
-import { generateService } from '../../../lab/features/service/generate.ts';
-import { toYaml } from '../../../lab/fuzz/candidate.ts';
 import * as ownBuild from '../../../lab/index.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { toYaml } from '../../../lab/kontiki-tests/fuzz/candidate.ts';
+import { generateService } from '../../../lab/scenarios/features/service/generate.ts';
+import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';
 import { mutatedBuild } from './mutated-build.ts';
 
 /** Runs the generated service scenarios of these seeds, and returns the first violation. */

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { slowDisksFeature } from '../../../lab/features/slow-disks/feature.ts';
-import { toYaml } from '../../../lab/fuzz/candidate.ts';
-import { RunSchedule } from '../../../lab/fuzz/run-schedule.ts';
 import { parseScenario, runScenario } from '../../../lab/index.ts';
+import { toYaml } from '../../../lab/kontiki-tests/fuzz/candidate.ts';
+import { RunSchedule } from '../../../lab/kontiki-tests/fuzz/run-schedule.ts';
+import { slowDisksFeature } from '../../../lab/scenarios/features/slow-disks/feature.ts';
 import { mutatedBuild } from './mutated-build.ts';
 
 it.each(['slow-votes-time-out', 'failed-terms-keep-their-timeout'])(

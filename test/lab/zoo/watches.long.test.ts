@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { toYaml } from '../../../lab/fuzz/candidate.ts';
-import { RunSchedule } from '../../../lab/fuzz/run-schedule.ts';
-import { focusable } from '../../../lab/fuzz/situations.ts';
 import * as lab from '../../../lab/index.ts';
-import { watchesMutants } from '../../../lab/zoo/mutants/services/watches.ts';
+import { toYaml } from '../../../lab/kontiki-tests/fuzz/candidate.ts';
+import { RunSchedule } from '../../../lab/kontiki-tests/fuzz/run-schedule.ts';
+import { focusable } from '../../../lab/kontiki-tests/fuzz/situations.ts';
+import { watchesMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/watches.ts';
 import { firstViolation } from './first-violation.ts';
 import { mutatedBuild } from './mutated-build.ts';
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import * as lab from '../../../lab/index.ts';
-import { writesMutants } from '../../../lab/zoo/mutants/services/writes.ts';
+import { writesMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/writes.ts';
 import { firstViolation } from './first-violation.ts';
 import { mutatedBuild } from './mutated-build.ts';
 

@@ -1,5 +1,5 @@
 import { it } from 'vitest';
-import { freePorts } from '../../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../../lab/worlds/world/processes/free-ports.ts';
 import { type TcpTransportOptions, tcpTransport } from '../../../src/transport/index.ts';
 import { until } from '../../support/waiting.ts';
 import { certificateOf } from '../../transport/certificates.ts';

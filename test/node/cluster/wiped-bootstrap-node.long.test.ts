@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { freePorts } from '../../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../../lab/worlds/world/processes/free-ports.ts';
 import { newClusterId } from '../../../src/node/membership/cluster-id.ts';
 import { nodeRandom } from '../../../src/platform/system/node-random.ts';
 import { memoryStorage, type Storage } from '../../../src/storage/index.ts';

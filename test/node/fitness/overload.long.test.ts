@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { SqlFiles } from '../../../lab/world/simulated/service/sql-files.ts';
+import { SqlFiles } from '../../../lab/worlds/world/simulated/service/sql-files.ts';
 import { Coordinator, coordination } from '../../../src/coordination/index.ts';
 import { defineStateMachine } from '../../../src/index.ts';
 import { SqlClient } from '../../../src/sqlite/index.ts';

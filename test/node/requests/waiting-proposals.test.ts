@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkProposalInvariants } from '../../../lab/checkers/raft/proposal-invariants.ts';
+import { checkProposalInvariants } from '../../../lab/worlds/checkers/raft/proposal-invariants.ts';
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { PRIORITY_RESERVE } from '../../../src/common/requests/priority.ts';
 import type { OutgoingProposals } from '../../../src/node/proposals/outgoing-proposals.ts';

@@ -2,7 +2,7 @@ import { cell, defineStateMachine, stream, table } from 'kontiki';
 import { connect } from 'kontiki/client';
 import { Coordinator, coordination } from 'kontiki/coordination';
 import { describe, expect, it } from 'vitest';
-import { heapWithLimit } from '../../../lab/world/simulated/engine/heap.ts';
+import { heapWithLimit } from '../../../lab/worlds/world/simulated/engine/heap.ts';
 import { simulatedHeap } from '../../../src/platform/heap.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 

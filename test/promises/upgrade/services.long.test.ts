@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { Service } from 'kontiki/service';
 import { expect, it, vi } from 'vitest';
 import { sqliteDriverName as driver } from '../../../bench/support/sqlite-driver.ts';
-import { freePorts } from '../../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../../lab/worlds/world/processes/free-ports.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { closedLater, current, type Library, loadPrevious } from '../libraries.ts';
 import { readService, startService, writeService } from '../workloads.ts';

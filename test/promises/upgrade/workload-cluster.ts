@@ -5,7 +5,7 @@ import type { Admin, Client, TlsOptions } from 'kontiki/client';
 import type { TransportEvent } from 'kontiki/transport';
 import { onTestFinished } from 'vitest';
 import { connectSqlite } from '../../../bench/support/sqlite-driver.ts';
-import { freePorts } from '../../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../../lab/worlds/world/processes/free-ports.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import type { Library } from '../libraries.ts';
 import { fixtures } from '../recordings.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { entryOn, latestSnapshot } from '../../../lab/explore/fake-disk.ts';
+import { entryOn, latestSnapshot } from '../../../lab/kontiki-tests/explore/fake-disk.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
 import { InvariantViolation } from '../../../src/raft/raft.ts';

@@ -1,4 +1,4 @@
-import { latestSnapshot, writeOldest } from '../../../lab/explore/fake-disk.ts';
+import { latestSnapshot, writeOldest } from '../../../lab/kontiki-tests/explore/fake-disk.ts';
 import { isJoint } from '../../../src/raft/membership/configuration.ts';
 import type { RaftOptions } from '../../../src/raft/options.ts';
 import { Cluster, type FakeReplica } from '../cluster.ts';

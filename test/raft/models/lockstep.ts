@@ -1,5 +1,5 @@
-import type { FakeDisk } from '../../../lab/explore/fake-disk.ts';
-import { latestSnapshot } from '../../../lab/explore/fake-disk.ts';
+import type { FakeDisk } from '../../../lab/kontiki-tests/explore/fake-disk.ts';
+import { latestSnapshot } from '../../../lab/kontiki-tests/explore/fake-disk.ts';
 import { describeEnvelope } from '../../../src/raft/describe.ts';
 import type { Entry, Index } from '../../../src/raft/log/entry.ts';
 import { termAt as coreTermAt } from '../../../src/raft/log/log.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { canonical } from '../../../lab/explore/canonical.ts';
+import { canonical } from '../../../lab/kontiki-tests/explore/canonical.ts';
 import { appendEntries, requestVote } from '../../support/messages.ts';
 import { Cluster } from '../cluster.ts';
 import { command } from '../sample-log.ts';

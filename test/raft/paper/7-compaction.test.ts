@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { snapshotOf } from '../../../lab/explore/fake-disk.ts';
+import { snapshotOf } from '../../../lab/kontiki-tests/explore/fake-disk.ts';
 import { Cluster } from '../cluster.ts';
 import { command, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { CheckerSet } from '../../../lab/checkers/checker-set.ts';
-import { ReadIndex } from '../../../lab/checkers/premises/read-index.ts';
-import { StalenessBound } from '../../../lab/checkers/premises/staleness-bound.ts';
+import { CheckerSet } from '../../../lab/worlds/checkers/checker-set.ts';
+import { ReadIndex } from '../../../lab/worlds/checkers/premises/read-index.ts';
+import { StalenessBound } from '../../../lab/worlds/checkers/premises/staleness-bound.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import { Cluster } from '../cluster.ts';

@@ -1,4 +1,4 @@
-import type { FakeDisk } from '../../../lab/explore/fake-disk.ts';
+import type { FakeDisk } from '../../../lab/kontiki-tests/explore/fake-disk.ts';
 import { describeEnvelope } from '../../../src/raft/describe.ts';
 import type { Index, Term } from '../../../src/raft/log/entry.ts';
 import type { Member } from '../../../src/raft/membership/configuration.ts';

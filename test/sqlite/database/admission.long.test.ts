@@ -1,6 +1,6 @@
 import { SqlClient } from 'kontiki/sqlite';
 import { describe, expect, it } from 'vitest';
-import { followWriters, workDoneBy } from '../../../lab/features/service/parts/writer-calls.ts';
+import { followWriters, workDoneBy } from '../../../lab/scenarios/features/service/parts/writer-calls.ts';
 import { statementsIn } from '../../../src/sqlite/database/commands/commands.ts';
 import { Deployments, FIRST } from '../migrations/deployments.ts';
 

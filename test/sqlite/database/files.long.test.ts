@@ -8,7 +8,7 @@ import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 import { expect, it, onTestFinished } from 'vitest';
 import { connectSqlite, sqliteDriverName as driver } from '../../../bench/support/sqlite-driver.ts';
-import { freePorts } from '../../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../../lab/worlds/world/processes/free-ports.ts';
 import { kontiki } from '../../support/cli.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { membersOf } from '../../support/replicas.ts';

@@ -1,6 +1,6 @@
 import { SqlClient } from 'kontiki/sqlite';
 import { expect, it } from 'vitest';
-import { followWriters } from '../../../lab/features/service/parts/writer-calls.ts';
+import { followWriters } from '../../../lab/scenarios/features/service/parts/writer-calls.ts';
 import { Deployments, FIRST, step } from './deployments.ts';
 
 const NEXT = [FIRST, step('migration')];

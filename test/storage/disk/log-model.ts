@@ -1,4 +1,4 @@
-import type { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import type { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';
 import type { HardState } from '../../../src/raft/effect.ts';
 import type { RequestId } from '../../../src/raft/identity.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';

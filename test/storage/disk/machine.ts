@@ -1,10 +1,10 @@
-import { SimulatedDatabases } from '../../../lab/world/simulated/database/databases.ts';
-import { SimulatedDevice } from '../../../lab/world/simulated/disk/device.ts';
-import { SimulatedDisk } from '../../../lab/world/simulated/disk/disk.ts';
-import { SimulatedClock } from '../../../lab/world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
-import { simulatedWork } from '../../../lab/world/simulated/engine/work.ts';
+import { SimulatedDatabases } from '../../../lab/worlds/world/simulated/database/databases.ts';
+import { SimulatedDevice } from '../../../lab/worlds/world/simulated/disk/device.ts';
+import { SimulatedDisk } from '../../../lab/worlds/world/simulated/disk/disk.ts';
+import { SimulatedClock } from '../../../lab/worlds/world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../../lab/worlds/world/simulated/engine/simulation.ts';
+import { simulatedWork } from '../../../lab/worlds/world/simulated/engine/work.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
 import { blockMagic } from '../../../src/storage/disk/format/block-header.ts';
 import { fileStorage, type Storage, type StoragePlatform } from '../../../src/storage/index.ts';

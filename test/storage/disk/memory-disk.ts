@@ -1,4 +1,4 @@
-import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';
 import type { Disk, DiskFile, DiskSpace } from '../../../src/platform/disk.ts';
 import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { type FileStorageOptions, fileStorage, type Storage } from '../../../src/storage/index.ts';

@@ -1,8 +1,8 @@
 import { fileStorage } from 'kontiki/storage';
 import { expect, it } from 'vitest';
-import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
-import { Hardware } from '../../../lab/world/simulated/hardware.ts';
+import { SimulatedProcess } from '../../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../../lab/worlds/world/simulated/engine/simulation.ts';
+import { Hardware } from '../../../lab/worlds/world/simulated/hardware.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import { SnapshotFiles } from '../../../src/storage/disk/snapshots/snapshot-files.ts';
 import type { StoragePlatform } from '../../../src/storage/disk/storage-platform.ts';

@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Firewall } from '../../../lab/features/tcp/firewall.ts';
-import { type SimulatedNet, TcpStacks } from '../../../lab/features/tcp/net.ts';
-import { SimulatedClock } from '../../../lab/world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
-import { SimulatedNetwork } from '../../../lab/world/simulated/network/network.ts';
+import { Firewall } from '../../../lab/scenarios/features/tcp/firewall.ts';
+import { type SimulatedNet, TcpStacks } from '../../../lab/scenarios/features/tcp/net.ts';
+import { SimulatedClock } from '../../../lab/worlds/world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../../lab/worlds/world/simulated/engine/simulation.ts';
+import { SimulatedNetwork } from '../../../lab/worlds/world/simulated/network/network.ts';
 import { dialTiming } from '../../../src/client/options.ts';
 import type { Message } from '../../../src/raft/message.ts';
 import { tcpDial } from '../../../src/transport/tcp/dial.ts';

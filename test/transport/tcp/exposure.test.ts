@@ -2,7 +2,7 @@ import { RaftHost, RaftNode } from 'kontiki';
 import { memoryStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 import { describe, expect, it } from 'vitest';
-import { freePorts } from '../../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../../lab/worlds/world/processes/free-ports.ts';
 import { Total } from '../../node/nodes.ts';
 import { started } from '../../service/support.ts';
 import { certificateOf } from '../certificates.ts';

@@ -1,5 +1,5 @@
 import { afterEach, expect, it } from 'vitest';
-import { freePorts } from '../../../lab/world/processes/free-ports.ts';
+import { freePorts } from '../../../lab/worlds/world/processes/free-ports.ts';
 import { type TcpTransport, tcpTransport } from '../../../src/transport/index.ts';
 
 const open: TcpTransport[] = [];

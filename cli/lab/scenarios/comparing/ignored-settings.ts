@@ -1,8 +1,8 @@
 // A comparison of a setting that the run ignores would show equal rows, from which a user would conclude that it does not matter.
 import { parse } from 'yaml';
-import { features } from '../../../../lab/features/list.ts';
-import type { Scenario } from '../../../../lab/scenario/scenario.ts';
-import { notExpressed } from '../../../../lab/world/processes/unsupported-features.ts';
+import { features } from '../../../../lab/scenarios/features/list.ts';
+import type { Scenario } from '../../../../lab/scenarios/scenario/scenario.ts';
+import { notExpressed } from '../../../../lab/worlds/world/processes/unsupported-features.ts';
 
 type Chosen = Readonly<Partial<Record<'app' | 'machine' | 'command' | 'world', string | undefined>>>;
 /** Returns why a setting has no effect, or null if it has one. `path` includes the keys inside an overriding mapping. */

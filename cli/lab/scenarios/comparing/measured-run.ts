@@ -1,6 +1,9 @@
-import { histogramOf, type LatencyHistogram } from '../../../../lab/report/comparison/latency-histogram.ts';
-import type { Operation } from '../../../../lab/workload/history.ts';
-import type { RunResult } from '../../../../lab/world/results/run-result.ts';
+import {
+  histogramOf,
+  type LatencyHistogram,
+} from '../../../../lab/reports/report/comparison/latency-histogram.ts';
+import type { Operation } from '../../../../lab/worlds/workload/history.ts';
+import type { RunResult } from '../../../../lab/worlds/world/results/run-result.ts';
 import type { Runner } from '../world.ts';
 
 /** The latencies are not part of the result, which is kept until the command ends. They are pooled at once. */

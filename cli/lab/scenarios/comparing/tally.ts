@@ -1,7 +1,7 @@
-import { type ComparedRuns, measuredRuns } from '../../../../lab/report/comparison/figures.ts';
-import { addTo, type LatencyHistogram } from '../../../../lab/report/comparison/latency-histogram.ts';
-import type { Scenario } from '../../../../lab/scenario/scenario.ts';
-import type { RunResult } from '../../../../lab/world/results/run-result.ts';
+import { type ComparedRuns, measuredRuns } from '../../../../lab/reports/report/comparison/figures.ts';
+import { addTo, type LatencyHistogram } from '../../../../lab/reports/report/comparison/latency-histogram.ts';
+import type { Scenario } from '../../../../lab/scenarios/scenario/scenario.ts';
+import type { RunResult } from '../../../../lab/worlds/world/results/run-result.ts';
 import type { FinishedRun } from '../runs-in-order.ts';
 
 export interface TalliedRuns extends ComparedRuns {

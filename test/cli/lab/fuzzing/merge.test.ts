@@ -6,7 +6,7 @@ import {
   type Counterexample,
   formatShardResult,
   type ShardResult,
-} from '../../../../lab/fuzz/shard-result.ts';
+} from '../../../../lab/kontiki-tests/fuzz/shard-result.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
 import { noRunner } from '../../../support/cli.ts';
 import { temporaryFolder } from '../../../support/folders.ts';

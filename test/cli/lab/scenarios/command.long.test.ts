@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startTimeOf } from '../../../../lab/world/processes/process-start-time.ts';
+import { startTimeOf } from '../../../../lab/worlds/world/processes/process-start-time.ts';
 import { temporaryFolder } from '../../../support/folders.ts';
 import { NODE_PARTS, projectWith, SERVER } from './subject-project.ts';
 

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { textOfValue } from '../../../../lab/workload/value-text.ts';
+import { textOfValue } from '../../../../lab/worlds/workload/value-text.ts';
 import { temporaryFolder } from '../../../support/folders.ts';
 
 const built = fileURLToPath(new URL('../../../../dist/cli/main.js', import.meta.url));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { scenarioReference } from '../../../../cli/lab/scenarios/schema.ts';
-import { faultKeys } from '../../../../lab/parser/fault-settings.ts';
-import { parseScenario } from '../../../../lab/parser/parse.ts';
+import { faultKeys } from '../../../../lab/scenarios/parser/fault-settings.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
 
 it('the scenario reference has a valid example for every kind of fault', () => {
   const page = scenarioReference();

@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { DurableBeforeSend } from '../../../../lab/checkers/durability/durable-before-send.ts';
-import { PersistedSurvives } from '../../../../lab/checkers/durability/persisted-survives.ts';
-import { AcknowledgedWrites } from '../../../../lab/checkers/history/acknowledged-writes.ts';
-import type { StateDigest } from '../../../../lab/checkers/raft/replica-equality.ts';
-import { ReplicaEquality } from '../../../../lab/checkers/raft/replica-equality.ts';
-import { History } from '../../../../lab/workload/history.ts';
+import { DurableBeforeSend } from '../../../../lab/worlds/checkers/durability/durable-before-send.ts';
+import { PersistedSurvives } from '../../../../lab/worlds/checkers/durability/persisted-survives.ts';
+import { AcknowledgedWrites } from '../../../../lab/worlds/checkers/history/acknowledged-writes.ts';
+import type { StateDigest } from '../../../../lab/worlds/checkers/raft/replica-equality.ts';
+import { ReplicaEquality } from '../../../../lab/worlds/checkers/raft/replica-equality.ts';
+import { History } from '../../../../lab/worlds/workload/history.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { Message } from '../../../../src/raft/message.ts';
 import {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { LastCopy, type StateCopies } from '../../../../lab/features/persistence/last-copy.ts';
-import { PersistentState } from '../../../../lab/features/persistence/persistent-state.ts';
+import { LastCopy, type StateCopies } from '../../../../lab/scenarios/features/persistence/last-copy.ts';
+import { PersistentState } from '../../../../lab/scenarios/features/persistence/persistent-state.ts';
 import { command, configured, floorAt, noop, Stream, snapshotAt } from '../stream.ts';
 
 const ids = ['n1', 'n2', 'n3'];

@@ -1,4 +1,4 @@
-import type { Operation } from '../../../../lab/workload/history.ts';
+import type { Operation } from '../../../../lab/worlds/workload/history.ts';
 
 /**
  * Decides linearizability directly from its definition, for a few operations on one key. It looks for a

@@ -1,4 +1,4 @@
-import type { KvCall, KvResult, Operation } from '../../../../lab/workload/history.ts';
+import type { KvCall, KvResult, Operation } from '../../../../lab/worlds/workload/history.ts';
 import { parseOperation } from '../operations.ts';
 
 /** An operation without timing. A null result means that it never returns. */

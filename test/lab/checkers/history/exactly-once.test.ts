@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { WorldObservation } from '../../../../lab/checkers/checker.ts';
-import { AcknowledgedWrites } from '../../../../lab/checkers/history/acknowledged-writes.ts';
-import { ExactlyOnce } from '../../../../lab/checkers/history/exactly-once.ts';
-import type { KvResult } from '../../../../lab/workload/history.ts';
-import { History } from '../../../../lab/workload/history.ts';
-import type { KvCommand } from '../../../../lab/workload/kv.ts';
+import type { WorldObservation } from '../../../../lab/worlds/checkers/checker.ts';
+import { AcknowledgedWrites } from '../../../../lab/worlds/checkers/history/acknowledged-writes.ts';
+import { ExactlyOnce } from '../../../../lab/worlds/checkers/history/exactly-once.ts';
+import type { KvResult } from '../../../../lab/worlds/workload/history.ts';
+import { History } from '../../../../lab/worlds/workload/history.ts';
+import type { KvCommand } from '../../../../lab/worlds/workload/kv.ts';
 import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
 import type { SessionOutcome } from '../../../../src/common/sessions/session-outcome.ts';
 import { encodeSessionRecord } from '../../../../src/common/sessions/session-record.ts';

@@ -1,12 +1,15 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { CheckerSet } from '../../../../lab/checkers/checker-set.ts';
-import { checkLinearizable, Linearizability } from '../../../../lab/checkers/history/linearizability.ts';
-import { registerHistory } from '../../../../lab/checkers/history/register-history.ts';
-import { searchRegister } from '../../../../lab/checkers/history/register-search.ts';
-import { describeOperation } from '../../../../lab/workload/describe-operation.ts';
-import type { KvCall, Operation } from '../../../../lab/workload/history.ts';
-import { History } from '../../../../lab/workload/history.ts';
+import { CheckerSet } from '../../../../lab/worlds/checkers/checker-set.ts';
+import {
+  checkLinearizable,
+  Linearizability,
+} from '../../../../lab/worlds/checkers/history/linearizability.ts';
+import { registerHistory } from '../../../../lab/worlds/checkers/history/register-history.ts';
+import { searchRegister } from '../../../../lab/worlds/checkers/history/register-search.ts';
+import { describeOperation } from '../../../../lab/worlds/workload/describe-operation.ts';
+import type { KvCall, Operation } from '../../../../lab/worlds/workload/history.ts';
+import { History } from '../../../../lab/worlds/workload/history.ts';
 import { parseHistory } from '../operations.ts';
 import { linearizableByDefinition } from './brute-force.ts';
 import { choices, everyHistory, part } from './every-history.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { checkLinearizable } from '../../../../lab/checkers/history/linearizability.ts';
-import { MonotonicReads } from '../../../../lab/checkers/history/monotonic-reads.ts';
-import { History, type KvCall, type KvResult } from '../../../../lab/workload/history.ts';
+import { checkLinearizable } from '../../../../lab/worlds/checkers/history/linearizability.ts';
+import { MonotonicReads } from '../../../../lab/worlds/checkers/history/monotonic-reads.ts';
+import { History, type KvCall, type KvResult } from '../../../../lab/worlds/workload/history.ts';
 
 type Step = readonly [client: number, call: KvCall, result: KvResult];
 

@@ -1,5 +1,5 @@
-import type { KvCall, KvResult, Operation } from '../../../../lab/workload/history.ts';
-import { History } from '../../../../lab/workload/history.ts';
+import type { KvCall, KvResult, Operation } from '../../../../lab/worlds/workload/history.ts';
+import { History } from '../../../../lab/worlds/workload/history.ts';
 
 export interface RealRegisterOptions {
   readonly operations: number;

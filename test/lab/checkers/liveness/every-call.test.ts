@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { EveryCallServed } from '../../../../lab/checkers/liveness/every-call.ts';
+import { EveryCallServed } from '../../../../lab/worlds/checkers/liveness/every-call.ts';
 
 const judge = () => new EveryCallServed({ settlesWithinMs: 6000, electionTimeoutMs: 300 }, 0);
 

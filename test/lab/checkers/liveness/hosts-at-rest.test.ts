@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { findLeftovers } from '../../../../lab/checkers/liveness/hosts-at-rest.ts';
+import { findLeftovers } from '../../../../lab/worlds/checkers/liveness/hosts-at-rest.ts';
 
 const paths = [1, 2, 3, 4].map((index) => `/data/snapshots-jobs/${index}.snapshot`);
 const leftovers = (now: string[], atStart: string[]) =>

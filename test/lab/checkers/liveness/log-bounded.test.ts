@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LogBounded } from '../../../../lab/checkers/liveness/log-bounded.ts';
+import { LogBounded } from '../../../../lab/worlds/checkers/liveness/log-bounded.ts';
 import { floorAt, noop, type Stream } from '../stream.ts';
 import { violationMessage } from '../violation-message.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LowDiskSpace } from '../../../../lab/checkers/liveness/low-disk-space.ts';
+import { LowDiskSpace } from '../../../../lab/worlds/checkers/liveness/low-disk-space.ts';
 import { entryBytes } from '../../../../src/raft/log/entry-size.ts';
 import { command, type Stream } from '../stream.ts';
 import { violationMessage } from '../violation-message.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { WorldObservation } from '../../../../lab/checkers/checker.ts';
-import { MemoryBounded } from '../../../../lab/checkers/liveness/memory-bounded.ts';
-import { findOverloadNotRefused } from '../../../../lab/checkers/liveness/overload-refused.ts';
-import { History } from '../../../../lab/workload/history.ts';
+import type { WorldObservation } from '../../../../lab/worlds/checkers/checker.ts';
+import { MemoryBounded } from '../../../../lab/worlds/checkers/liveness/memory-bounded.ts';
+import { findOverloadNotRefused } from '../../../../lab/worlds/checkers/liveness/overload-refused.ts';
+import { History } from '../../../../lab/worlds/workload/history.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 import { encodeContentRecords } from '../../../../src/storage/library-format.ts';
 import { Single } from '../../../raft/single.ts';

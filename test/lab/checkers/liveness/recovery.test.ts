@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { recoveryAfter, unansweredSince } from '../../../../lab/checkers/liveness/recovery.ts';
+import { recoveryAfter, unansweredSince } from '../../../../lab/worlds/checkers/liveness/recovery.ts';
 import { parseHistory } from '../operations.ts';
 
 const operations = parseHistory(`

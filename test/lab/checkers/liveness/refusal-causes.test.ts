@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { type LedgerCall, QueueLedger } from '../../../../lab/checkers/liveness/queue-ledger.ts';
-import { type SpaceEvidence, whySpaceSufficed } from '../../../../lab/checkers/liveness/refusal-causes.ts';
-import { parseScenario } from '../../../../lab/parser/parse.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
+import { type LedgerCall, QueueLedger } from '../../../../lab/worlds/checkers/liveness/queue-ledger.ts';
+import {
+  type SpaceEvidence,
+  whySpaceSufficed,
+} from '../../../../lab/worlds/checkers/liveness/refusal-causes.ts';
 
 const scenarioWith = (cluster = '') => parseScenario(`cluster: {${cluster}}\nduration: 1s`);
 

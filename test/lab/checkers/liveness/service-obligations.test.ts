@@ -3,9 +3,12 @@ import {
   findUnserved,
   findUnstableLeadership,
   ServiceObligations,
-} from '../../../../lab/checkers/liveness/service-obligations.ts';
-import { History } from '../../../../lab/workload/history.ts';
-import { type ClusterHealth, findHealthyQuorum } from '../../../../lab/world/availability/healthy-quorum.ts';
+} from '../../../../lab/worlds/checkers/liveness/service-obligations.ts';
+import { History } from '../../../../lab/worlds/workload/history.ts';
+import {
+  type ClusterHealth,
+  findHealthyQuorum,
+} from '../../../../lab/worlds/world/availability/healthy-quorum.ts';
 import type { Configuration } from '../../../../src/raft/membership/configuration.ts';
 import { memberOf, threeVoters, votersOf } from '../stream.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { findUnsettled, type SettlingEvidence } from '../../../../lab/checkers/liveness/settling.ts';
-import { History } from '../../../../lab/workload/history.ts';
+import { findUnsettled, type SettlingEvidence } from '../../../../lab/worlds/checkers/liveness/settling.ts';
+import { History } from '../../../../lab/worlds/workload/history.ts';
 
 const bounds = { withinMs: 1000, unservedAtMostMs: 300 };
 

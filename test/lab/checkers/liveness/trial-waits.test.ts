@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { TrialWaits } from '../../../../lab/checkers/liveness/trial-waits.ts';
 import { parseScenario, runScenario } from '../../../../lab/index.ts';
+import { TrialWaits } from '../../../../lab/worlds/checkers/liveness/trial-waits.ts';
 import type { Observation } from '../../../../src/node/base/observation.ts';
 import { wrapExtension } from '../../../../src/node/negotiation/extension-message.ts';
 

@@ -1,6 +1,6 @@
 import { parseScenario } from 'kontiki/lab';
 import { expect, it } from 'vitest';
-import { ServiceRefusals } from '../../../../lab/features/service/parts/progress/refusals.ts';
+import { ServiceRefusals } from '../../../../lab/scenarios/features/service/parts/progress/refusals.ts';
 
 const scenario = parseScenario('duration: 30s\nexpect: {refusals-have-causes: true}');
 const ids = ['n1', 'n2', 'n3'];

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { CommitQuorum } from '../../../../lab/checkers/raft/commit-quorum.ts';
+import { CommitQuorum } from '../../../../lab/worlds/checkers/raft/commit-quorum.ts';
 import type { Configuration } from '../../../../src/raft/membership/configuration.ts';
 import { configured, memberOf, noop, type Stream, threeVoters, votersOf } from '../stream.ts';
 import { violationMessage } from '../violation-message.ts';

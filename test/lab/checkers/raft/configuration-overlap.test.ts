@@ -1,7 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { ConfigurationOverlap } from '../../../../lab/checkers/raft/configuration-overlap.ts';
-import { disjointQuorums, identityKey, isQuorum, mayFollow } from '../../../../lab/checkers/raft/quorums.ts';
+import { ConfigurationOverlap } from '../../../../lab/worlds/checkers/raft/configuration-overlap.ts';
+import {
+  disjointQuorums,
+  identityKey,
+  isQuorum,
+  mayFollow,
+} from '../../../../lab/worlds/checkers/raft/quorums.ts';
 import type { Configuration } from '../../../../src/raft/membership/configuration.ts';
 import { vote } from '../messages.ts';
 import { configured, floorAt, memberOf, noop, type Stream, snapshotAt, votersOf } from '../stream.ts';

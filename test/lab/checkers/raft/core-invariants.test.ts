@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { CoreInvariants } from '../../../../lab/checkers/raft/core-invariants.ts';
-import { parseScenario } from '../../../../lab/parser/parse.ts';
-import { CheckedCluster } from '../../../../lab/world/simulated/checked-cluster.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
+import { CoreInvariants } from '../../../../lab/worlds/checkers/raft/core-invariants.ts';
+import { CheckedCluster } from '../../../../lab/worlds/world/simulated/checked-cluster.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 
 const scenario = parseScenario({ text: 'duration: 1m', file: 'invariants.yaml' });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { CheckerSet } from '../../../../lab/checkers/checker-set.ts';
-import { DeposedLeaders } from '../../../../lab/checkers/raft/deposed-leaders.ts';
+import { CheckerSet } from '../../../../lab/worlds/checkers/checker-set.ts';
+import { DeposedLeaders } from '../../../../lab/worlds/checkers/raft/deposed-leaders.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 
 const options = { electionTimeoutMaxMs: 300, checkQuorum: true };

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { CheckerSet } from '../../../../lab/checkers/checker-set.ts';
-import { LeaseExclusive } from '../../../../lab/checkers/raft/lease-exclusive.ts';
-import { parseScenario } from '../../../../lab/parser/parse.ts';
-import { staysWithinDrift } from '../../../../lab/scenario/checks/lease-checks.ts';
-import { CheckedCluster } from '../../../../lab/world/simulated/checked-cluster.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
+import { staysWithinDrift } from '../../../../lab/scenarios/scenario/checks/lease-checks.ts';
+import { CheckerSet } from '../../../../lab/worlds/checkers/checker-set.ts';
+import { LeaseExclusive } from '../../../../lab/worlds/checkers/raft/lease-exclusive.ts';
+import { CheckedCluster } from '../../../../lab/worlds/world/simulated/checked-cluster.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 
 const leaderOf = (term: number, promisedUntil: number): RaftState => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { OneCluster } from '../../../../lab/checkers/raft/one-cluster.ts';
+import { OneCluster } from '../../../../lab/worlds/checkers/raft/one-cluster.ts';
 import { configured, Stream } from '../stream.ts';
 import { knownGood } from './known-good.ts';
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { packLines, unpackLines } from '../../../../lab/report/page/packed-lines.ts';
+import { packLines, unpackLines } from '../../../../lab/reports/report/page/packed-lines.ts';
 
 const word = fc.oneof(
   fc.constantFrom('n1', '->', '2x603', 'term=', 'entries=', '007', '1.50', '..', '#', '\u0001', ' '),

@@ -1,10 +1,10 @@
 import { inflateSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { unpackLines } from '../../../../lab/report/page/packed-lines.ts';
-import { formatPage } from '../../../../lab/report/page/page.ts';
-import { buildPageData } from '../../../../lab/report/page/page-data.ts';
-import { RunRecording } from '../../../../lab/report/page/run-recording.ts';
-import type { PackedSteps, TimelineData } from '../../../../lab/report/page/timeline.ts';
+import { unpackLines } from '../../../../lab/reports/report/page/packed-lines.ts';
+import { formatPage } from '../../../../lab/reports/report/page/page.ts';
+import { buildPageData } from '../../../../lab/reports/report/page/page-data.ts';
+import { RunRecording } from '../../../../lab/reports/report/page/run-recording.ts';
+import type { PackedSteps, TimelineData } from '../../../../lab/reports/report/page/timeline.ts';
 import { passedRun, violatedRun } from '../run-results.ts';
 import { recordedRun } from './recorded-run.ts';
 

@@ -1,7 +1,7 @@
-import { parseScenario } from '../../../../lab/parser/parse.ts';
-import type { RecordedRun } from '../../../../lab/report/page/page.ts';
-import { RunRecording } from '../../../../lab/report/page/run-recording.ts';
-import { runScenario } from '../../../../lab/runner/run-scenario.ts';
+import type { RecordedRun } from '../../../../lab/reports/report/page/page.ts';
+import { RunRecording } from '../../../../lab/reports/report/page/run-recording.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../../lab/scenarios/runner/run-scenario.ts';
 
 /** Runs a scenario, and records it for the HTML report. */
 export async function recordedRun(text: string, seed = 1): Promise<RecordedRun> {

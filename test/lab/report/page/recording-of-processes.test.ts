@@ -1,8 +1,11 @@
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../../lab/parser/parse.ts';
-import { RunRecording } from '../../../../lab/report/page/run-recording.ts';
-import { runScenario } from '../../../../lab/runner/run-scenario.ts';
-import { fromRecorded, toRecorded } from '../../../../lab/world/processes/recording/observation-record.ts';
+import { RunRecording } from '../../../../lab/reports/report/page/run-recording.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../../lab/scenarios/runner/run-scenario.ts';
+import {
+  fromRecorded,
+  toRecorded,
+} from '../../../../lab/worlds/world/processes/recording/observation-record.ts';
 
 it('the recording of a run on real processes shows who was leader, although processes report only part of their state', async () => {
   const recording = new RunRecording({ hasFullState: false });

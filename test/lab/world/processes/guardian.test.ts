@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { temporaryFolder } from '../../../support/folders.ts';
 
-const PROGRAM = join(import.meta.dirname, '../../../../dist/lab/world/processes/guardian-program.js');
+const PROGRAM = join(import.meta.dirname, '../../../../dist/lab/worlds/world/processes/guardian-program.js');
 
 it("the cleanup watchdog removes a run's directory even if it is recreated after the test runner died", async () => {
   const folder = temporaryFolder();

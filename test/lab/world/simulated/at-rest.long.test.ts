@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { parseScenario } from '../../../../lab/parser/parse.ts';
-import { runScenario } from '../../../../lab/runner/run-scenario.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../../lab/scenarios/runner/run-scenario.ts';
 
 describe('the checks at the end of a run accept a healthy cluster', () => {
   it.each([

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../../lab/parser/parse.ts';
-import { CheckedCluster } from '../../../../lab/world/simulated/checked-cluster.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
+import { CheckedCluster } from '../../../../lab/worlds/world/simulated/checked-cluster.ts';
 import type { RaftNodeEvents } from '../../../../src/node/base/events.ts';
 
 const scenario = parseScenario({

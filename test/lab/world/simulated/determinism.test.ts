@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { SimulatedRandom } from '../../../../lab/world/simulated/engine/random.ts';
-import { simulatedWork } from '../../../../lab/world/simulated/engine/work.ts';
+import { SimulatedRandom } from '../../../../lab/worlds/world/simulated/engine/random.ts';
+import { simulatedWork } from '../../../../lab/worlds/world/simulated/engine/work.ts';
 import { codeOf, Machine } from './fixture-machine.ts';
 
 /**

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../../lab/parser/parse.ts';
-import { runScenario } from '../../../../lab/runner/run-scenario.ts';
-import type { Operation } from '../../../../lab/workload/history.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../../lab/scenarios/runner/run-scenario.ts';
+import type { Operation } from '../../../../lab/worlds/workload/history.ts';
 
 async function run(text: string, seed = 1) {
   let operations: readonly Operation[] = [];

@@ -1,8 +1,8 @@
-import { SimulatedDatabases } from '../../../../lab/world/simulated/database/databases.ts';
-import { SimulatedDevice } from '../../../../lab/world/simulated/disk/device.ts';
-import { SimulatedDisk } from '../../../../lab/world/simulated/disk/disk.ts';
-import { SimulatedProcess } from '../../../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../../../lab/world/simulated/engine/simulation.ts';
+import { SimulatedDatabases } from '../../../../lab/worlds/world/simulated/database/databases.ts';
+import { SimulatedDevice } from '../../../../lab/worlds/world/simulated/disk/device.ts';
+import { SimulatedDisk } from '../../../../lab/worlds/world/simulated/disk/disk.ts';
+import { SimulatedProcess } from '../../../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../../../lab/worlds/world/simulated/engine/simulation.ts';
 import type { Database } from '../../../../src/platform/database.ts';
 import type { Disk } from '../../../../src/platform/disk.ts';
 import { play } from './play.ts';

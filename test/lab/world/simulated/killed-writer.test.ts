@@ -2,9 +2,9 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { connectSqlite } from '../../../../bench/support/sqlite-driver.ts';
-import { onDisk } from '../../../../lab/world/simulated/service/driver-on-disk.ts';
-import { SqlFiles } from '../../../../lab/world/simulated/service/sql-files.ts';
-import { SqlVolume } from '../../../../lab/world/simulated/service/sql-volume.ts';
+import { onDisk } from '../../../../lab/worlds/world/simulated/service/driver-on-disk.ts';
+import { SqlFiles } from '../../../../lab/worlds/world/simulated/service/sql-files.ts';
+import { SqlVolume } from '../../../../lab/worlds/world/simulated/service/sql-volume.ts';
 import { Deployments, FIRST, step } from '../../../sqlite/migrations/deployments.ts';
 import { temporaryFolder } from '../../../support/folders.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { WorldObservation } from '../../../../lab/checkers/checker.ts';
-import { LateContact } from '../../../../lab/world/simulated/late-contact.ts';
+import type { WorldObservation } from '../../../../lab/worlds/checkers/checker.ts';
+import { LateContact } from '../../../../lab/worlds/world/simulated/late-contact.ts';
 
 const event = (replica: string, observation: unknown): WorldObservation =>
   ({ atMs: 0, replica, kind: 'replica', observation }) as WorldObservation;

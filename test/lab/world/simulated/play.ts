@@ -1,4 +1,4 @@
-import type { Simulation } from '../../../../lab/world/simulated/engine/simulation.ts';
+import type { Simulation } from '../../../../lab/worlds/world/simulated/engine/simulation.ts';
 
 /** Runs a simulation until the script finishes, and returns the script's result or rethrows its error. */
 export async function play<T>(simulation: Simulation, script: () => Promise<T>): Promise<T> {

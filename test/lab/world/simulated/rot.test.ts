@@ -1,6 +1,6 @@
 import type { AbstractBatchOptions } from 'abstract-level';
 import { describe, expect, it } from 'vitest';
-import { SimulatedRandom } from '../../../../lab/world/simulated/engine/random.ts';
+import { SimulatedRandom } from '../../../../lab/worlds/world/simulated/engine/random.ts';
 import { bytes, Machine, text } from './fixture-machine.ts';
 
 type BatchOptions = AbstractBatchOptions<Uint8Array, Uint8Array> & { readonly sync: boolean };

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { parseScenario } from '../../../../lab/parser/parse.ts';
-import { formatResultsJson } from '../../../../lab/report/json.ts';
-import { runScenario } from '../../../../lab/runner/run-scenario.ts';
+import { formatResultsJson } from '../../../../lab/reports/report/json.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../../lab/scenarios/runner/run-scenario.ts';
 import { runs } from '../../../runs.ts';
 
 const folder = fileURLToPath(new URL('../../../../scenarios/', import.meta.url));

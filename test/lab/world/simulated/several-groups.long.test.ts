@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { WorldObservation } from '../../../../lab/checkers/checker.ts';
-import type { OtherGroup } from '../../../../lab/features/hosts/other-group.ts';
-import { features } from '../../../../lab/features/list.ts';
-import { parseScenario } from '../../../../lab/parser/parse.ts';
-import { ScenarioRun } from '../../../../lab/world/scenario-run.ts';
-import { CheckedCluster } from '../../../../lab/world/simulated/checked-cluster.ts';
+import type { OtherGroup } from '../../../../lab/scenarios/features/hosts/other-group.ts';
+import { features } from '../../../../lab/scenarios/features/list.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
+import type { WorldObservation } from '../../../../lab/worlds/checkers/checker.ts';
+import { ScenarioRun } from '../../../../lab/worlds/world/scenario-run.ts';
+import { CheckedCluster } from '../../../../lab/worlds/world/simulated/checked-cluster.ts';
 
 async function play(text: string, seed = 1) {
   const scenario = parseScenario({ text, file: 'several-groups.yaml' });

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { StateDisk } from '../../../../lab/features/persistence/state-disk.ts';
-import { parseScenario } from '../../../../lab/parser/parse.ts';
-import { runScenario } from '../../../../lab/runner/run-scenario.ts';
-import { Simulation } from '../../../../lab/world/simulated/engine/simulation.ts';
+import { StateDisk } from '../../../../lab/scenarios/features/persistence/state-disk.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../../lab/scenarios/runner/run-scenario.ts';
+import { Simulation } from '../../../../lab/worlds/world/simulated/engine/simulation.ts';
 
 /** Runs a scenario, which must pass, and returns its faults and the incarnations with which n1 opened its storage. */
 async function run(cluster: string, steps: string): Promise<{ faults: string[]; incarnations: string[] }> {

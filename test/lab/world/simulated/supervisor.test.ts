@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../../lab/parser/parse.ts';
-import { CheckedCluster } from '../../../../lab/world/simulated/checked-cluster.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
+import { CheckedCluster } from '../../../../lab/worlds/world/simulated/checked-cluster.ts';
 
 const scenario = parseScenario({ text: 'duration: 1m', file: 'supervisor.yaml' });
 

@@ -1,6 +1,6 @@
 import { SqlClient } from 'kontiki/sqlite';
 import { expect, it } from 'vitest';
-import { followWriters } from '../../../../lab/features/service/parts/writer-calls.ts';
+import { followWriters } from '../../../../lab/scenarios/features/service/parts/writer-calls.ts';
 import { WriteLock } from '../../../../src/sqlite/database/commands/write-lock.ts';
 import { Deployments, FIRST } from '../../migrations/deployments.ts';
 

@@ -1,6 +1,6 @@
 import { fileStorage } from 'kontiki/storage';
-import { SimulatedDisk } from '../../../../lab/world/simulated/disk/disk.ts';
-import { SqlFiles } from '../../../../lab/world/simulated/service/sql-files.ts';
+import { SimulatedDisk } from '../../../../lab/worlds/world/simulated/disk/disk.ts';
+import { SqlFiles } from '../../../../lab/worlds/world/simulated/service/sql-files.ts';
 import { Deployments, FIRST } from '../../migrations/deployments.ts';
 
 export const KIB = 2 ** 10;

@@ -1,6 +1,6 @@
 import { SqlClient, type SqlTransaction } from 'kontiki/sqlite';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { watchChildren } from '../../../../lab/world/simulated/service/sql-child.ts';
+import { watchChildren } from '../../../../lab/worlds/world/simulated/service/sql-child.ts';
 import { NO_RESULT } from '../../../../src/sqlite/database/protocol/run-statements.ts';
 import { ServedTransaction } from '../../../../src/sqlite/database/writer/served-transaction.ts';
 import { SqlRunner } from '../../../../src/sqlite/rules/sql-runner.ts';

@@ -1,7 +1,7 @@
 import { OutcomeUnknown, Overloaded } from 'kontiki';
 import { SqlClient, type SqlClientOptions, type SqlCommand, type SqlTransaction } from 'kontiki/sqlite';
 import { describe, expect, it } from 'vitest';
-import { followWriters, workDoneBy } from '../../../../lab/features/service/parts/writer-calls.ts';
+import { followWriters, workDoneBy } from '../../../../lab/scenarios/features/service/parts/writer-calls.ts';
 import { Deployments, FIRST } from '../../migrations/deployments.ts';
 import { valuesOf } from '../sql-cluster.ts';
 

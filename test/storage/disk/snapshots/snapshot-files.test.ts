@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { SimulatedDevice } from '../../../../lab/world/simulated/disk/device.ts';
-import { SimulatedDisk } from '../../../../lab/world/simulated/disk/disk.ts';
-import { SimulatedProcess } from '../../../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../../../lab/world/simulated/engine/simulation.ts';
+import { SimulatedDevice } from '../../../../lab/worlds/world/simulated/disk/device.ts';
+import { SimulatedDisk } from '../../../../lab/worlds/world/simulated/disk/disk.ts';
+import { SimulatedProcess } from '../../../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../../../lab/worlds/world/simulated/engine/simulation.ts';
 import type { Disk } from '../../../../src/platform/disk.ts';
 import type { SnapshotMeta } from '../../../../src/storage/contract.ts';
 import { SnapshotFiles } from '../../../../src/storage/disk/snapshots/snapshot-files.ts';

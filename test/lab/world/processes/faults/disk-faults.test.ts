@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { DiskFaults } from '../../../../../lab/world/processes/faults/disk-faults.ts';
-import { SimulatedRandom } from '../../../../../lab/world/simulated/engine/random.ts';
+import { DiskFaults } from '../../../../../lab/worlds/world/processes/faults/disk-faults.ts';
+import { SimulatedRandom } from '../../../../../lab/worlds/world/simulated/engine/random.ts';
 import { nodeDisk } from '../../../../../src/platform/files/node-disk.ts';
 import { temporaryFolder } from '../../../../support/folders.ts';
 

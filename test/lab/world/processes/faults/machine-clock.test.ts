@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { ClockSetter } from '../../../../../lab/world/processes/faults/clock-setter.ts';
-import { MachineClock } from '../../../../../lab/world/processes/faults/machine-clock.ts';
+import { ClockSetter } from '../../../../../lab/worlds/world/processes/faults/clock-setter.ts';
+import { MachineClock } from '../../../../../lab/worlds/world/processes/faults/machine-clock.ts';
 import { temporaryFolder } from '../../../../support/folders.ts';
 
 function machine() {

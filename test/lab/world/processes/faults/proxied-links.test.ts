@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { expect, it } from 'vitest';
-import { ProxiedLinks } from '../../../../../lab/world/processes/faults/proxied-links.ts';
-import { SimulatedRandom } from '../../../../../lab/world/simulated/engine/random.ts';
+import { ProxiedLinks } from '../../../../../lab/worlds/world/processes/faults/proxied-links.ts';
+import { SimulatedRandom } from '../../../../../lab/worlds/world/simulated/engine/random.ts';
 import { startToxiproxy, TestClient, upstream } from '../../../toxiproxy/fixtures.ts';
 
 /** Connects n1 through its proxy to an echo server that acts as n2. */

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { ClockSetter } from '../../../../../lab/world/processes/faults/clock-setter.ts';
+import { ClockSetter } from '../../../../../lab/worlds/world/processes/faults/clock-setter.ts';
 import { temporaryFolder } from '../../../../support/folders.ts';
 
 it("an offset of minus an hour sets a program's `Date` and `Temporal.Now` back by an hour, and its `performance.now()` by seconds", () => {
@@ -9,7 +9,10 @@ it("an offset of minus an hour sets a program's `Date` and `Temporal.Now` back b
   const setter = new ClockSetter(path, () => 0);
   setter.jump(-3_600_000);
   setter.close();
-  const module = new URL('../../../../../dist/lab/commands/preload/skew-clocks.js', import.meta.url).href;
+  const module = new URL(
+    '../../../../../dist/lab/user-tests/commands/preload/skew-clocks.js',
+    import.meta.url,
+  ).href;
   const program = `
     import { skewClocks } from '${module}';
     const [date, now] = [Date.now(), performance.now()];

@@ -1,7 +1,7 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { loseUnsynced, UndoLog } from '../../../../../lab/world/processes/faults/undo-log.ts';
+import { loseUnsynced, UndoLog } from '../../../../../lab/worlds/world/processes/faults/undo-log.ts';
 import type { Disk } from '../../../../../src/platform/disk.ts';
 import { nodeDisk } from '../../../../../src/platform/files/node-disk.ts';
 import { temporaryFolder } from '../../../../support/folders.ts';

@@ -1,6 +1,9 @@
 import { deserialize, serialize } from 'node:v8';
 import { expect, it } from 'vitest';
-import { deserializeError, serializeError } from '../../../../../lab/world/processes/ipc/serialized-error.ts';
+import {
+  deserializeError,
+  serializeError,
+} from '../../../../../lab/worlds/world/processes/ipc/serialized-error.ts';
 import { MembershipRefused, NotLeader } from '../../../../../src/common/errors.ts';
 
 it('an error keeps its class and properties when it is sent to another process', () => {

@@ -1,5 +1,8 @@
 import { expect, it } from 'vitest';
-import { fromRecorded, toRecorded } from '../../../../../lab/world/processes/recording/observation-record.ts';
+import {
+  fromRecorded,
+  toRecorded,
+} from '../../../../../lab/worlds/world/processes/recording/observation-record.ts';
 import type { RaftState } from '../../../../../src/raft/state.ts';
 
 it('a recorded Raft state keeps the last committed configuration and all later ones', () => {

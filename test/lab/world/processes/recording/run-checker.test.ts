@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { findVacuousRun } from '../../../../../lab/checkers/liveness/vacuous-run.ts';
-import { parseScenario } from '../../../../../lab/parser/parse.ts';
-import { History } from '../../../../../lab/workload/history.ts';
-import { RunChecker } from '../../../../../lab/world/processes/recording/run-checker.ts';
-import { RunLog } from '../../../../../lab/world/processes/recording/run-log.ts';
+import { parseScenario } from '../../../../../lab/scenarios/parser/parse.ts';
+import { findVacuousRun } from '../../../../../lab/worlds/checkers/liveness/vacuous-run.ts';
+import { History } from '../../../../../lab/worlds/workload/history.ts';
+import { RunChecker } from '../../../../../lab/worlds/world/processes/recording/run-checker.ts';
+import { RunLog } from '../../../../../lab/worlds/world/processes/recording/run-log.ts';
 
 const newChecker = () =>
   new RunChecker({

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { RunLog } from '../../../../../lab/world/processes/recording/run-log.ts';
-import { RunRecorder } from '../../../../../lab/world/processes/recording/run-record.ts';
+import { RunLog } from '../../../../../lab/worlds/world/processes/recording/run-log.ts';
+import { RunRecorder } from '../../../../../lab/worlds/world/processes/recording/run-record.ts';
 import { temporaryFolder } from '../../../../support/folders.ts';
 
 /** Reads the log and summarizes each entry as its time and source. */

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { SortedTable } from '../../../../../lab/world/simulated/database/sorted-table.ts';
+import { SortedTable } from '../../../../../lab/worlds/world/simulated/database/sorted-table.ts';
 
 const key = fc.constantFrom('', 'a', 'ab', 'b');
 const change = fc.oneof(

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { SimulatedClock } from '../../../../../lab/world/simulated/engine/clock.ts';
-import { SimulatedProcess } from '../../../../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../../../../lab/world/simulated/engine/simulation.ts';
+import { SimulatedClock } from '../../../../../lab/worlds/world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../../../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../../../../lab/worlds/world/simulated/engine/simulation.ts';
 import type { Clock } from '../../../../../src/platform/clock.ts';
 
 const EPOCH_MS = 1_767_225_600_000;

@@ -1,6 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EventQueue, type ScheduledEvent } from '../../../../../lab/world/simulated/engine/event-queue.ts';
+import {
+  EventQueue,
+  type ScheduledEvent,
+} from '../../../../../lab/worlds/world/simulated/engine/event-queue.ts';
 
 function drain(queue: EventQueue): ScheduledEvent[] {
   const events: ScheduledEvent[] = [];

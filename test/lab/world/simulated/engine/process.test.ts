@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { SimulatedProcess } from '../../../../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../../../../lab/world/simulated/engine/simulation.ts';
+import { SimulatedProcess } from '../../../../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../../../../lab/worlds/world/simulated/engine/simulation.ts';
 
 function begin(): {
   simulation: Simulation;

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { checkRange, SimulatedRandom } from '../../../../../lab/world/simulated/engine/random.ts';
+import { checkRange, SimulatedRandom } from '../../../../../lab/worlds/world/simulated/engine/random.ts';
 
 const samples = (random: SimulatedRandom, count = 20): number[] =>
   Array.from({ length: count }, () => random.integer(0, 1_000_000));

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Simulation, SimulationFailed } from '../../../../../lab/world/simulated/engine/simulation.ts';
+import { Simulation, SimulationFailed } from '../../../../../lab/worlds/world/simulated/engine/simulation.ts';
 import { play } from '../play.ts';
 
 const failureOf = (run: Promise<unknown>): Promise<SimulationFailed> =>

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Simulation } from '../../../../../lab/world/simulated/engine/simulation.ts';
+import { Simulation } from '../../../../../lab/worlds/world/simulated/engine/simulation.ts';
 
 it('prints how many events per second the simulation runs', async () => {
   const simulation = new Simulation({ seed: 1 });

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { SimulatedProcess } from '../../../../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../../../../lab/world/simulated/engine/simulation.ts';
-import { type SimulatedWork, simulatedWork } from '../../../../../lab/world/simulated/engine/work.ts';
+import { SimulatedProcess } from '../../../../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../../../../lab/worlds/world/simulated/engine/simulation.ts';
+import { type SimulatedWork, simulatedWork } from '../../../../../lab/worlds/world/simulated/engine/work.ts';
 import { play, stateAfter } from '../play.ts';
 
 const formats = ['gzip', 'zstd'] as const;

@@ -1,8 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { SimulatedProcess } from '../../../../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../../../../lab/world/simulated/engine/simulation.ts';
-import { type LinkQuality, SimulatedNetwork } from '../../../../../lab/world/simulated/network/network.ts';
-import { simulatedTransport } from '../../../../../lab/world/simulated/network/transport.ts';
+import { SimulatedProcess } from '../../../../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../../../../lab/worlds/world/simulated/engine/simulation.ts';
+import {
+  type LinkQuality,
+  SimulatedNetwork,
+} from '../../../../../lab/worlds/world/simulated/network/network.ts';
+import { simulatedTransport } from '../../../../../lab/worlds/world/simulated/network/transport.ts';
 import type { Envelope } from '../../../../../src/raft/message.ts';
 import type { Transport } from '../../../../../src/transport/contract.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { Simulation } from '../../../../../lab/world/simulated/engine/simulation.ts';
-import { SimulatedNetwork } from '../../../../../lab/world/simulated/network/network.ts';
-import { SimulatedStream } from '../../../../../lab/world/simulated/network/stream.ts';
+import { Simulation } from '../../../../../lab/worlds/world/simulated/engine/simulation.ts';
+import { SimulatedNetwork } from '../../../../../lab/worlds/world/simulated/network/network.ts';
+import { SimulatedStream } from '../../../../../lab/worlds/world/simulated/network/stream.ts';
 
 it('a simulated stream delivers everything once and in order, despite 50% loss and a temporary partition', async () => {
   const simulation = new Simulation({ seed: 1 });

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { features } from '../../../../../lab/features/list.ts';
-import type { TcpNetwork } from '../../../../../lab/features/tcp/tcp-network.ts';
-import { parseScenario } from '../../../../../lab/parser/parse.ts';
-import { runScenario } from '../../../../../lab/runner/run-scenario.ts';
-import { CheckedCluster } from '../../../../../lab/world/simulated/checked-cluster.ts';
+import { features } from '../../../../../lab/scenarios/features/list.ts';
+import type { TcpNetwork } from '../../../../../lab/scenarios/features/tcp/tcp-network.ts';
+import { parseScenario } from '../../../../../lab/scenarios/parser/parse.ts';
+import { runScenario } from '../../../../../lab/scenarios/runner/run-scenario.ts';
+import { CheckedCluster } from '../../../../../lab/worlds/world/simulated/checked-cluster.ts';
 
 const parse = (text: string) => parseScenario({ text, file: 'tcp.yaml' });
 

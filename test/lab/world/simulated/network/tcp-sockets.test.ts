@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { TcpStacks } from '../../../../../lab/features/tcp/net.ts';
-import { SimulatedProcess } from '../../../../../lab/world/simulated/engine/process.ts';
-import { Simulation } from '../../../../../lab/world/simulated/engine/simulation.ts';
-import { SimulatedNetwork } from '../../../../../lab/world/simulated/network/network.ts';
+import { TcpStacks } from '../../../../../lab/scenarios/features/tcp/net.ts';
+import { SimulatedProcess } from '../../../../../lab/worlds/world/simulated/engine/process.ts';
+import { Simulation } from '../../../../../lab/worlds/world/simulated/engine/simulation.ts';
+import { SimulatedNetwork } from '../../../../../lab/worlds/world/simulated/network/network.ts';
 
 const link = { from: 'a', to: 'b' };
 

@@ -1,0 +1,141 @@
+import { OutcomeUnknown } from '../../../../src/common/errors.ts';
+import type { AnyGroupOptions } from '../../../../src/host/host-options.ts';
+import { RaftHost } from '../../../../src/host/raft-host.ts';
+import type { RaftNode } from '../../../../src/node/raft-node.ts';
+import { type Heap, simulatedHeap } from '../../../../src/platform/heap.ts';
+import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
+import { fileStorage } from '../../../../src/storage/index.ts';
+import { nodeSettings } from '../../../worlds/world/node-settings.ts';
+import type { SimulatedProcess } from '../../../worlds/world/simulated/engine/process.ts';
+import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
+import { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';
+
+export type HostedNode = RaftNode<unknown, unknown, unknown, unknown>;
+
+/** The options of one start of a host. Its groups also get the scenario's settings for Raft and snapshots. */
+export interface OwnHostOptions {
+  /** Default: the memory guard does not run. */
+  readonly heap?: Heap;
+  readonly groups: (group: GroupId) => AnyGroupOptions;
+}
+
+interface Running {
+  readonly host: RaftHost;
+  readonly thread: SimulatedThread;
+}
+
+const POLL_US = 50_000;
+const addressOf = (id: NodeId): string => `${id}:7200`;
+
+/** Runs a host with a feature's own groups in a thread of each machine's process, beside the key-value replica. */
+export class OwnHosts {
+  readonly groups: readonly GroupId[];
+  readonly #run: SimulatedRun;
+  readonly #name: string;
+  readonly #running = new Map<NodeId, Running>();
+
+  /** @param name - Names the threads and the data directories. */
+  constructor(run: SimulatedRun, name: string, groups: readonly GroupId[]) {
+    this.groups = groups;
+    this.#run = run;
+    this.#name = name;
+  }
+
+  get members(): { readonly id: NodeId; readonly address: string }[] {
+    return this.#run.cluster.bootstrapIds.map((id) => ({ id, address: addressOf(id) }));
+  }
+
+  start(id: NodeId, process: SimulatedProcess, optionsOf: (thread: SimulatedThread) => OwnHostOptions): void {
+    const thread = new SimulatedThread(process, this.#name, this.#run.cluster.machine(id).clock);
+    thread.onKill(() => this.#running.delete(id));
+    this.#startOn(id, thread, optionsOf);
+  }
+
+  /** Closes a host and opens it with other options, as a deploy does. Its process must not die meanwhile. */
+  async restart(id: NodeId, optionsOf: (thread: SimulatedThread) => OwnHostOptions): Promise<void> {
+    while (!this.#running.has(id)) await this.#run.simulation.sleep(POLL_US);
+    const { host, thread } = this.#running.get(id) as Running;
+    this.#running.delete(id);
+    await thread.run(() => host.close());
+    this.#startOn(id, thread, optionsOf);
+  }
+
+  /** Calls a replica on its own thread. The call rejects if its process is down, or dies. */
+  call<Result>(
+    id: NodeId,
+    group: GroupId,
+    make: (node: HostedNode, thread: SimulatedThread) => Promise<Result>,
+  ): Promise<Result> {
+    const { host, thread } = this.#running.get(id) ?? {};
+    const node = host?.nodes.get(group);
+    return new Promise((resolve, reject) => {
+      const onDown = (): void => reject(new OutcomeUnknown(`${id} is down`));
+      if (thread === undefined || node === undefined) return onDown();
+      thread.onKill(onDown);
+      thread.run(() => make(node as HostedNode, thread)).then(resolve, reject);
+    });
+  }
+
+  async close(): Promise<void> {
+    for (const { host, thread } of this.#running.values()) await thread.run(() => host.close());
+  }
+
+  #startOn(
+    id: NodeId,
+    thread: SimulatedThread,
+    optionsOf: (thread: SimulatedThread) => OwnHostOptions,
+  ): void {
+    thread
+      .run(async () =>
+        this.#running.set(id, { host: await this.#open(id, thread, optionsOf(thread)), thread }),
+      )
+      .catch((error) => this.#run.simulation.fail(error, `the start of ${thread.name}`));
+  }
+
+  #open(id: NodeId, thread: SimulatedThread, options: OwnHostOptions): Promise<RaftHost> {
+    const { cluster, simulation, scenario } = this.#run;
+    const { clock, random } = thread;
+    const { members } = this;
+    const { raft, snapshots } = nodeSettings(scenario.cluster);
+    return RaftHost.open({
+      id,
+      platform: { clock, random, ...(options.heap && { [simulatedHeap]: options.heap }) },
+      storage: fileStorage({
+        directory: `/${this.#name}`,
+        platform: cluster.machine(id).platformFor(thread),
+      }),
+      transport: cluster.wiring.transport(thread, clock, id, addressOf(id)),
+      initialGroups: this.groups.map((name) => ({ name, members })),
+      groups(group) {
+        const own = options.groups(group);
+        return {
+          raft,
+          snapshots,
+          ...own,
+          observer(observation) {
+            own.observer?.(observation);
+            if (observation.kind === 'stopped' && observation.error !== null)
+              simulation.fail(observation.error, `the group ${group} on ${id}`);
+          },
+        };
+      },
+    });
+  }
+}
+
+const WORK_WITHIN_MS = 120_000;
+
+/** Runs the simulation until `work` has ended. Resolves with a phrase about its time limit if it took too long, and else with null. */
+export async function runToEnd(run: SimulatedRun, work: () => Promise<unknown>): Promise<string | null> {
+  const { simulation, cluster, runUntil, isOver } = run;
+  let isDone = false;
+  simulation
+    .sleep(0)
+    .then(work)
+    .then(
+      () => (isDone = true),
+      (error) => simulation.fail(error, 'the work after the faults'),
+    );
+  await runUntil(cluster.nowMs + WORK_WITHIN_MS, () => isDone);
+  return isDone || isOver() ? null : `within ${WORK_WITHIN_MS} ms`;
+}

@@ -1,0 +1,55 @@
+import { OutcomeUnknown } from '../../../../src/common/errors.ts';
+import { giveHome } from '../../../../src/common/leases/holder-home.ts';
+import type { CallTarget } from '../../../../src/definition/call-target.ts';
+import { type Envelope, originOf } from '../../../../src/definition/envelope.ts';
+import { sleep } from '../../../../src/platform/timer.ts';
+import type { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';
+import { pick } from '../../generators/families.ts';
+
+const ignore = (): void => {};
+const SILENT = { debug: ignore, info: ignore, warn: ignore, error: ignore };
+/** The longest delay outlasts every lease. */
+const DELAYS_MS = [5, 50, 400, 2500];
+/** A holder refuses its own late calls, so only a copy that the network has held up tests the leader's fence. */
+const ECHO_PER_MILLE = 400;
+const ECHO_MS_MAX = 800;
+
+function isFenced(call: unknown): boolean {
+  const { lease, task } = originOf(call as Envelope);
+  return lease !== undefined || task !== undefined;
+}
+
+/**
+ * Wraps a node or a client. A share of its commands loses its answer, gets it late, or reaches the cluster long after its caller
+ * has given up. The client's session would hide most of these faults from a worker.
+ */
+export function unreliableTarget(
+  inner: CallTarget,
+  { clock, random: parent }: SimulatedThread,
+  isHealed: () => boolean,
+): CallTarget {
+  const random = parent.stream('answers');
+  const perMille = pick(random, [0, 30, 150]);
+  const target: CallTarget = {
+    async propose(call, options) {
+      const sendLater = (delayMs: number): void =>
+        void sleep(clock, delayMs).then(() =>
+          inner.propose(call, { ...options, signal: undefined }).catch(ignore),
+        );
+      if (!isHealed() && isFenced(call) && random.chance(ECHO_PER_MILLE))
+        sendLater(random.integer(1, ECHO_MS_MAX));
+      if (isHealed() || !random.chance(perMille)) return inner.propose(call, options);
+      const fault = pick(random, ['late call', 'late answer', 'lost answer']);
+      if (fault === 'late call') sendLater(pick(random, DELAYS_MS));
+      else {
+        const answer = await inner.propose(call, options);
+        if (fault === 'late answer') return sleep(clock, pick(random, DELAYS_MS)).then(() => answer);
+      }
+      throw new OutcomeUnknown('the lab has dropped the answer');
+    },
+    read: (call, options) => inner.read(call, options),
+    subscribe: (stream, options) => inner.subscribe(stream, options),
+  };
+  giveHome(target, { clock, random: parent.stream('worker'), logger: SILENT });
+  return target;
+}

@@ -1,0 +1,140 @@
+import { STATUS_CODES } from 'node:http';
+import { onAbort } from '../../../../src/platform/on-abort.ts';
+import { sleep } from '../../../../src/platform/timer.ts';
+import type { RequestCourse } from '../../../scenarios/scenario/feature-specs.ts';
+import type { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';
+import type { FetchArguments, FetchRoute } from '../../sandbox/application/fetch.ts';
+import type { ApplicationContext } from '../application.ts';
+import { type Call, isInJobRetry, placeOf } from '../calls.ts';
+import { isBug } from '../errors.ts';
+import type { RunContext } from '../run-context.ts';
+import type { CallTracer } from '../tracing/call-tracer.ts';
+import { invocationOf, invocationOfFetch } from '../tracing/invocations.ts';
+import { type NetworkCode, networkError, withBrokenBody } from './network-errors.ts';
+
+const UNDISTURBED: RequestCourse = { arrivesAfterMs: 0 };
+const REFUSED: RequestCourse = { arrivesAfterMs: null, answer: 'ECONNREFUSED' };
+const LATENCY_MS = { from: 1, to: 20 };
+
+/** Carries the requests of one process, through `outside` or `fetch`, to the systems outside the cluster. */
+export class OutsideWorld {
+  /** The sites whose latest request a fault has made fail, with the time of that. */
+  readonly #failedAtMs = new Map<string, number>();
+  readonly #run: RunContext;
+  readonly #tracer: CallTracer;
+  readonly #thread: SimulatedThread;
+  readonly #world: unknown;
+
+  constructor(run: RunContext, tracer: CallTracer, thread: SimulatedThread, world: unknown) {
+    this.#world = world;
+    this.#run = run;
+    this.#tracer = tracer;
+    this.#thread = thread;
+  }
+
+  readonly outside: ApplicationContext<unknown>['outside'] = (name, effect) =>
+    this.#tracer.trace({ ...invocationOf('outside', 'outside', [name]), destination: name }, (call) => {
+      if (typeof name !== 'string' || typeof effect !== 'function')
+        throw new TypeError('outside() expects a name and a function');
+      return this.#send(call, effect) as never;
+    });
+
+  readonly fetch: FetchRoute = (given, stub) => {
+    const invocation = invocationOfFetch(given);
+    const prepare = this.#run.servedHosts.has(invocation.destination)
+      ? () => this.#prepareServed(given)
+      : this.#run.fetchHandlerFor(given, stub, this.#world);
+    if (prepare === null) return null;
+    const [input, init] = given;
+    const signal: AbortSignal | undefined = init?.signal ?? Object(input).signal;
+    return this.#tracer.trace(invocation, (call) => {
+      signal?.throwIfAborted();
+      return this.#send(call, prepare(), signal);
+    });
+  };
+
+  /** Builds the request at once, as `fetch` does. The server does not notice that the caller has given up. */
+  #prepareServed([input, init]: FetchArguments): () => Promise<Response> {
+    const run = this.#run;
+    const request = new Request(input, { ...init, signal: null });
+    const caller = { id: this.#tracer.instance, thread: this.#thread };
+    return async () => {
+      const response = await run.servedHosts.answer(request, caller, run.providerThread);
+      if (response.status >= 500 && run.hasHadFault) this.#failedAtMs.set(request.url, run.nowMs);
+      return response;
+    };
+  }
+
+  /**
+   * Whether an error that has no `cause` may still come from a fault. An application throws its own error for a status such
+   * as 503, or when it gives up retrying.
+   */
+  get hasFailedRecently(): boolean {
+    const { nowMs, outlastMs } = this.#run;
+    return this.#failedAtMs.values().some((atMs) => nowMs - atMs <= 2 * outlastMs);
+  }
+
+  #send(call: Call, effect: () => unknown, signal?: AbortSignal): Promise<unknown> {
+    const run = this.#run;
+    const isDown =
+      run.outages.values().some(({ destination }) => destination === call.destination) && !isInJobRetry(call);
+    const course = run.disturbances.get(call) ?? (isDown ? REFUSED : UNDISTURBED);
+    this.#failedAtMs.delete(call.site);
+    return new Promise((resolve, reject) => {
+      const stopListening = onAbort(signal, reject);
+      void this.#exchange(call, effect, course, signal).then(resolve, reject).then(stopListening);
+    }).finally(() => {
+      const hasFailed = course.answer !== undefined || (course !== UNDISTURBED && signal?.aborted);
+      if (call.role === 'fetch' ? hasFailed : course === REFUSED) this.#failedAtMs.set(call.site, run.nowMs);
+    });
+  }
+
+  async #exchange(
+    call: Call,
+    effect: () => unknown,
+    course: RequestCourse,
+    signal?: AbortSignal,
+  ): Promise<unknown> {
+    const { arrivesAfterMs, answer, answerAfterMs = 0 } = course;
+    const result = arrivesAfterMs === null ? null : this.#deliver(call, effect, arrivesAfterMs);
+    const handled = result?.catch(
+      (error) => isBug(error) && this.#run.failThrown(this.#tracer.instance, error),
+    );
+    const response = answer === undefined || arrivesAfterMs === 0 ? await handled : null;
+    // A response without a body, and the plain object of a stub, are lost as a whole.
+    const hasBody = course.isInBody === true && response instanceof Response && response.body !== null;
+    await travel(this.#thread, hasBody ? 0 : answerAfterMs);
+    if (answer === undefined) return result;
+    if (typeof answer === 'number') return errorResponse(answer);
+    const error = networkError(answer as NetworkCode, call.destination);
+    if (hasBody)
+      return withBrokenBody(response, error, { clock: this.#thread.clock, afterMs: answerAfterMs, signal });
+    throw call.role === 'fetch' ? new TypeError('fetch failed', { cause: error }) : error;
+  }
+
+  /** A request that has been sent arrives even if its sender aborts it or crashes. */
+  #deliver(call: Call, effect: () => unknown, delayMs: number): Promise<unknown> {
+    const run = this.#run;
+    const thread = call.role === 'fetch' ? run.providerThread : run.worldThread;
+    return thread.run(async () => {
+      await travel(thread, delayMs);
+      if (delayMs > 0)
+        run.notes.push({ atMs: run.nowMs, text: `${call.instance} ${placeOf(call)} arrived only now` });
+      return effect();
+    });
+  }
+}
+
+function travel({ clock, random }: SimulatedThread, extraMs: number): Promise<void> {
+  return sleep(clock, random.integer(LATENCY_MS.from, LATENCY_MS.to) + extraMs);
+}
+
+/** A load balancer answers in plain text, whatever the format of the provider behind it. */
+function errorResponse(status: number): Response {
+  const statusText = STATUS_CODES[status] ?? '';
+  return new Response(statusText, {
+    status,
+    statusText,
+    headers: status === 504 ? {} : { 'retry-after': '1' },
+  });
+}

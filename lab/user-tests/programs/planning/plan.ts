@@ -1,0 +1,68 @@
+import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import type { RequestVariant } from '../../search/request-faults.ts';
+import type { FaultName } from '../../search/vocabulary.ts';
+
+export type Edge = 'before' | 'during' | 'after';
+
+/** A particular form of a fault of a request, or the direction in which a clock is set. */
+export type Variant = RequestVariant | 'ahead' | 'back';
+
+/** A step of a scenario, before its details are drawn. */
+export interface PlannedFault {
+  /** The fault's position in the plan before shrinking. */
+  readonly id: number;
+  /** The fault that the round lists. */
+  readonly kind: FaultName;
+  /** The fault that is injected, which is `kind` or one that stands in for it. */
+  readonly name: FaultName;
+  readonly variant?: Variant | undefined;
+  /** The fault occurs at the first call of the site that has at least this ordinal and time, or else at a time. */
+  readonly trigger:
+    | {
+        readonly site: string;
+        readonly ordinal: number;
+        readonly edge: Edge;
+        readonly fromMs?: number;
+        /** The class of outcome that the call has. Before the call has ended, only the survey can tell: see `needsSurveySeed`. */
+        readonly outcome?: string | undefined;
+      }
+    | { readonly atMs: number };
+  readonly forMs: number;
+}
+
+/** The date at which a run starts, and the part of the run in which faults may begin. */
+export interface Window {
+  readonly epochMs: number;
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** The time of a rare job's second occurrence, which a run must not reach. */
+  readonly limitMs?: number;
+}
+
+/** The time between the scheduling of a rare job and its occurrence, in which the instances agree on the job's record. */
+export const JOB_LEAD_MS = 5000;
+
+export interface RunPlan {
+  readonly number: number;
+  readonly seed: number;
+  readonly window: Window;
+  readonly faults: readonly PlannedFault[];
+  /** The run injects this scenario's timeline, and checks its `expect`. */
+  readonly scenario?: Scenario;
+}
+
+/** Whether a fault begins before the outcome at which it aims. It is sure to meet that only as the first fault of a run that repeats the survey. */
+export function needsSurveySeed({ trigger }: Pick<PlannedFault, 'trigger'>): boolean {
+  return 'site' in trigger && trigger.outcome !== undefined && trigger.edge !== 'after';
+}
+
+export const nameOf = (
+  site: string,
+  injection: readonly (string | undefined)[],
+  outcome: string | undefined,
+): string => [...injection, outcome, site].join();
+
+/** Names the target that a fault covers. */
+export function targetOf({ kind, variant, trigger }: PlannedFault): string {
+  return 'site' in trigger ? nameOf(trigger.site, [kind, trigger.edge, variant], trigger.outcome) : '';
+}

@@ -1,0 +1,224 @@
+import { InvalidOptions } from '../../../src/common/errors.ts';
+import type { HolderHome } from '../../../src/common/leases/holder-home.ts';
+import type { NamedCaller } from '../../../src/platform/grants.ts';
+import { messageOf } from '../../../src/platform/thrown-value.ts';
+import type { NodeId } from '../../../src/raft/identity.ts';
+import { withMachineFunction } from '../../../src/service/inputs/module.ts';
+import type { MemberModule } from '../../../src/service/options.ts';
+import type { Service } from '../../../src/service/service.ts';
+import { Hardware } from '../../worlds/world/simulated/hardware.ts';
+import {
+  type Boot,
+  type LoadedApplication,
+  ServiceInstance,
+  type ServiceProgram,
+} from '../../worlds/world/simulated/service/instance.ts';
+import { type ServiceMachine, silentLogger } from '../../worlds/world/simulated/service/service-process.ts';
+import { SqlFiles } from '../../worlds/world/simulated/service/sql-files.ts';
+import type { SimulatedThread } from '../../worlds/world/simulated/service/thread.ts';
+import { GRACE_PERIOD_MS } from '../../worlds/world/subjects/service-world.ts';
+import { fetchRoutes } from '../sandbox/application/fetch.ts';
+import { refuse } from '../sandbox/application/refusal.ts';
+import { threadWatchers } from '../sandbox/application/threads.ts';
+import { type AnyRelease, type Application, type ApplicationContext, isPath } from './application.ts';
+import { isBug, isCausedByFault } from './errors.ts';
+import { lacksTimer, watchHandlers } from './handler-failures.ts';
+import { OutsideWorld } from './outside/outside-world.ts';
+import type { RunContext } from './run-context.ts';
+import { SimulatedInstance } from './simulated-instance.ts';
+import { CallTracer } from './tracing/call-tracer.ts';
+import { overlay } from './tracing/overlay.ts';
+import { tracedService } from './tracing/traced-service.ts';
+import { WorkerWatcher } from './tracing/worker-watcher.ts';
+
+/** With the default interval, heartbeats would be half of the cost of a run. A scenario measures time, so it keeps them. */
+const RAFT = { heartbeatIntervalMs: 250 };
+
+/** Makes a program a worker: a client process on a machine of its own, which no member shares. */
+export interface WorkerRole {
+  readonly caller: NamedCaller | undefined;
+  /** Returns the `world` of the worker's context. */
+  world(): unknown;
+  /** Connects to a state machine that is not part of the service. The worker then does not wait for the service to be ready. */
+  connect?(thread: SimulatedThread, home: HolderHome): object;
+}
+
+/** A user's application on one machine. This loads its modules, traces its calls, and judges its failures. */
+export class UserProgram implements ServiceProgram<AnyRelease> {
+  readonly instance: ServiceInstance<AnyRelease>;
+  /** The instance, as the steps of a timeline act on it. */
+  readonly machine: SimulatedInstance;
+  /** Null while the instance is down. */
+  tracer: CallTracer | null = null;
+  /** The state machine of `module` that the member has created last. */
+  stateMachine: object | undefined;
+  readonly #run: RunContext;
+  readonly #worker: WorkerRole | undefined;
+
+  constructor(run: RunContext, id: NodeId, release: AnyRelease, worker?: WorkerRole) {
+    const { simulation, network, observe } = run;
+    const hardware = new Hardware({
+      simulation,
+      name: id,
+      random: simulation.random.stream(`disk of ${id}`),
+    });
+    run.setDate(hardware.clock);
+    const machine: ServiceMachine = {
+      id,
+      members: run.ids,
+      hardware,
+      network,
+      wiring: run.wiring,
+      sqlFiles: new SqlFiles(),
+      enter: run.enter,
+      ...(worker && { clientOn: id, caller: worker.caller }),
+      observe:
+        observe &&
+        ((group, observation) =>
+          observe({ atMs: run.nowMs, replica: id, kind: 'replica', observation }, group)),
+    };
+    this.#run = run;
+    this.#worker = worker;
+    if (worker !== undefined) run.workerIds.push(id);
+    this.instance = new ServiceInstance(machine, release, this);
+    this.machine = new SimulatedInstance(this.instance);
+  }
+
+  get victim(): 'instance' | 'worker' {
+    return this.#worker === undefined ? 'instance' : 'worker';
+  }
+
+  get isReady(): boolean {
+    return this.instance.running !== null;
+  }
+
+  /** Shuts the instance down in good order, starts `release` on it, and resolves once that is ready. */
+  async deploy(release: AnyRelease): Promise<void> {
+    await this.#run.until(() => this.isReady);
+    this.instance.release = release;
+    await this.instance.restart(GRACE_PERIOD_MS);
+    await this.#run.until(() => this.isReady);
+  }
+
+  async load(
+    { app, module, sql, node, coordinator, storage }: AnyRelease,
+    boot: Boot,
+  ): Promise<LoadedApplication> {
+    const { threads } = boot;
+    const { id } = this.instance;
+    const [run, worker] = [this.#run, this.#worker];
+    const world = worker === undefined ? run.world : worker.world();
+    const tracer = new CallTracer(run, id, threads.app);
+    const outsideWorld = new OutsideWorld(run, tracer, threads.app, world);
+    fetchRoutes.set(threads.app, outsideWorld.fetch);
+    this.tracer = tracer;
+    if (worker === undefined) watchHandlers(threads.worker, (error) => this.#onHandlerFailed(error, module));
+    else threadWatchers.set(threads.app, new WorkerWatcher(run, id, threads.app));
+    const option = worker === undefined ? 'app' : `worker ${id}`;
+    const application = isPath(app)
+      ? await run.load(option, app, threads.app, (all) => applicationIn(option, all))
+      : app;
+    const exports: MemberModule | undefined = isPath(module)
+      ? await run.load('module', module, threads.worker, (all) => all)
+      : (module as MemberModule | undefined);
+    const holders = new Set<() => Promise<void>>();
+    return {
+      options: {
+        module: exports && this.#capturingMachine(exports),
+        sql,
+        node: { raft: run.plan.scenario ? {} : RAFT, ...node },
+        coordinator,
+        storage,
+        ...(worker?.connect && { waitUntilReady: false }),
+      },
+      app: async ({ service, signal }) => {
+        if (run.isEnding) return;
+        run.hasLaunched = true;
+        const serve: ApplicationContext<unknown>['serve'] = (host, handler) =>
+          run.servedHosts.serve({ id, thread: threads.app }, host, handler, signal);
+        try {
+          const cluster = tracedService(this.#withOwnMachine(service, threads.app, holders), tracer);
+          await application(cluster, { world, outside: outsideWorld.outside, serve, signal });
+        } catch (error) {
+          this.#onThrown(error, boot, outsideWorld);
+        }
+      },
+      ...(worker?.connect && { beforeClose: () => Promise.all([...holders].map((end) => end())) }),
+      onFailed: (error) => {
+        const isStateMachine = Object(Object(error).cause ?? error).name === 'StateMachineFailed';
+        if (this.machine.hadDiskFault && !isStateMachine) this.#exit(boot, error);
+        else run.fail(worker === undefined ? 'A member failed' : `${id} could not start`, error);
+      },
+    };
+  }
+
+  #capturingMachine(exports: MemberModule): MemberModule {
+    if (exports.machine === undefined || this.#worker !== undefined) return exports;
+    const module = withMachineFunction(exports);
+    const machine: MemberModule['machine'] = async (place) => {
+      const options = await (module.machine as NonNullable<MemberModule['machine']>)(place);
+      this.stateMachine = options?.stateMachine;
+      return options;
+    };
+    return { ...module, machine };
+  }
+
+  /** @param beforeClose - Takes the functions that end the leases and the work on queues. */
+  #withOwnMachine(
+    service: Service,
+    thread: SimulatedThread,
+    beforeClose: HolderHome['beforeClose'],
+  ): Service {
+    const connect = this.#worker?.connect;
+    if (connect === undefined) return service;
+    const home = {
+      clock: thread.clock,
+      random: thread.random.stream('holders'),
+      logger: silentLogger,
+      beforeClose,
+    };
+    return overlay(service, {
+      machine: () => connect(thread, home),
+      get sql(): never {
+        throw refuse(thread, 'cluster.sql', 'Give the worker to serviceUnderFaults, which has SQL');
+      },
+    });
+  }
+
+  /** After an error that a fault explains, the process restarts, as it would under a supervisor. */
+  #onThrown(error: unknown, boot: Boot, outsideWorld: OutsideWorld): void {
+    const { aborted } = boot.shutdown.signal;
+    const followsRequest = !isBug(error) && outsideWorld.hasFailedRecently;
+    const isExpected = followsRequest || (isCausedByFault(error) && (aborted || this.#run.hasHadFault));
+    if (!isExpected) this.#run.failThrown(this.instance.id, error);
+    else if (!aborted) this.#exit(boot, error);
+  }
+
+  onEnded(power: boolean): void {
+    this.tracer?.onEnded();
+    this.tracer = null;
+    this.machine.diedAtMs = this.#run.nowMs;
+    if (this.#worker === undefined)
+      this.#run.observe?.({ atMs: this.#run.nowMs, replica: this.instance.id, kind: 'crashed', power }, null);
+  }
+
+  /** The previous release may lack a new timer, which is retried until the new release leads. */
+  #onHandlerFailed(error: Error, module: AnyRelease['module']): void {
+    if (lacksTimer(error) && module !== this.#run.latest.module) return;
+    this.#run.fail('A handler of the state machine failed', error.cause ?? error);
+  }
+
+  #exit(boot: Boot, error: unknown): void {
+    const text = `${this.instance.id} exited and was restarted: ${messageOf(error)}`;
+    this.instance.exit(boot, () => this.#run.notes.push({ atMs: this.#run.nowMs, text }));
+  }
+}
+
+function applicationIn(
+  option: string,
+  exports: Readonly<Record<string, unknown>>,
+): Application<unknown, unknown> {
+  const app = exports.app ?? exports.default;
+  if (typeof app === 'function') return app as Application<unknown, unknown>;
+  throw new InvalidOptions([`${option}: expected the module to export a function as \`app\` or by default`]);
+}

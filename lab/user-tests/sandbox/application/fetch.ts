@@ -1,0 +1,46 @@
+import net from 'node:net';
+import type { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';
+import type { Patches } from '../patches.ts';
+import { refuse } from './refusal.ts';
+import { loadingThreads } from './threads.ts';
+
+export type FetchArguments = Parameters<typeof fetch>;
+
+/** Returns null if nothing can answer. `stub` makes the call to the function with which the test has replaced `fetch`. */
+export type FetchRoute = (given: FetchArguments, stub: (() => unknown) | null) => Promise<unknown> | null;
+
+/** On other threads `fetch` is refused. */
+export const fetchRoutes = new WeakMap<SimulatedThread, FetchRoute>();
+
+/** The threads that run handlers and stubs of `fetch`. */
+export const providerThreads = new WeakSet<SimulatedThread>();
+
+const NO_HANDLER =
+  'Pass a handler as the option `fetch`, or call serve() for its host before the first request';
+const DO_NOT_FORWARD = 'A handler or a stub of fetch must make the response itself';
+
+export function routeFetch(patches: Patches<SimulatedThread>): void {
+  const isStub = !String(globalThis.fetch).includes('internal/deps/undici');
+  patches.substitute<FetchArguments>(globalThis, 'fetch', (thread, { given, real }) => {
+    if (providerThreads.has(thread)) throw refuse(thread, 'fetch()', DO_NOT_FORWARD);
+    if (loadingThreads.has(thread))
+      throw refuse(thread, 'fetch()', 'Call it in `app`, and not while the module loads');
+    const response = fetchRoutes.get(thread)?.(given, isStub ? () => real() : null);
+    if (!response) throw refuse(thread, 'fetch()', NO_HANDLER);
+    return response;
+  });
+  // A spy passes its calls on to the real function, which needs no new socket if it has kept a connection alive.
+  for (const version of [1, 2]) {
+    const dispatcher = Object(Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`)));
+    patches.substitute(dispatcher, 'dispatch', (thread) => {
+      const advice = providerThreads.has(thread)
+        ? DO_NOT_FORWARD
+        : 'It was saved before the test began: give `app` as the path of a module';
+      throw refuse(thread, 'the real fetch()', advice);
+    });
+  }
+  patches.substitute(net.Socket.prototype, 'write', (thread, { real }) => {
+    if (providerThreads.has(thread)) throw refuse(thread, 'socket.write()', DO_NOT_FORWARD);
+    return real();
+  });
+}

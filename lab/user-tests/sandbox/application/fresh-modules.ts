@@ -1,0 +1,95 @@
+/**
+ * Loads a module and the application's other files again for each simulated process, so that their variables are neither
+ * shared nor kept through a crash. Node loads an ES module once per URL, so a resolve hook passes a query on to the
+ * imports. Packages, and Kontiki itself, are loaded only once.
+ */
+
+import { createRequire, type ResolveHookSync, registerHooks } from 'node:module';
+import { pathToFileURL } from 'node:url';
+import type { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';
+import { OWN_FOLDERS } from '../call-site.ts';
+import { enterThread } from './thread-environment.ts';
+import { loadingThreads } from './threads.ts';
+
+export type Exports = Readonly<Record<string, unknown>>;
+
+const QUERY = 'kontiki-process';
+const QUERY_VALUE = new RegExp(`[?&]${QUERY}=(\\d+)`);
+const SHARED = ['/node_modules/', ...OWN_FOLDERS.map((folder) => pathToFileURL(folder).href)];
+const LOAD_TIMEOUT_MS = 60_000;
+
+/** Vitest replaces `import()` in a linked package with its own loader, which ignores the hook. It leaves this module alone. */
+const NODE_IMPORT = `data:text/javascript,${encodeURIComponent('export default (url) => import(url)')}`;
+
+let loads = 0;
+/** Loads take turns, because they share the cache of CommonJS modules. */
+let lastLoad: Promise<unknown> = Promise.resolve();
+/** The URLs of the modules whose packages have been loaded. */
+const prepared = new Set<string>();
+
+/**
+ * Runs the module's top-level code on `thread`. The simulation must not run until the promise has settled.
+ *
+ * @param spareThread - Returns a thread that belongs to no run. A package is loaded only once, and may draw random numbers or set
+ * timers then. That would make the first run differ from its repetitions, so the first load of a module is a rehearsal there.
+ */
+export async function importAfresh(
+  path: string | URL,
+  thread: SimulatedThread,
+  spareThread: () => SimulatedThread,
+): Promise<Exports> {
+  const { href } = String(path).startsWith('file:') ? new URL(String(path)) : pathToFileURL(String(path));
+  if (!prepared.has(href)) await loadInTurn(href, spareThread());
+  prepared.add(href);
+  return loadInTurn(href, thread);
+}
+
+function loadInTurn(href: string, thread: SimulatedThread): Promise<Exports> {
+  if (loads === 0) registerHooks({ resolve: resolveAfresh });
+  const url = new URL(href);
+  url.searchParams.set(QUERY, String(++loads));
+  const loading = lastLoad.then(() => load(url, thread));
+  lastLoad = loading.catch(() => {});
+  return loading;
+}
+
+async function load(url: URL, thread: SimulatedThread): Promise<Exports> {
+  const { default: nodeImport } = await import(NODE_IMPORT);
+  const { cache } = createRequire(url);
+  const cached = takeOwnModules(cache);
+  let timer: NodeJS.Timeout | undefined;
+  const timeout = new Promise<never>((_resolve, reject) => {
+    const why = 'its top-level await does not end. No simulated time passes while a module loads';
+    timer = setTimeout(() => reject(new Error(why)), LOAD_TIMEOUT_MS);
+  });
+  loadingThreads.add(thread);
+  try {
+    const loaded = await Promise.race([enterThread(thread, () => nodeImport(url.href)), timeout]);
+    return { ...loaded.default, ...loaded };
+  } finally {
+    loadingThreads.delete(thread);
+    clearTimeout(timer);
+    takeOwnModules(cache);
+    Object.assign(cache, cached);
+  }
+}
+
+/** Removes the application's files from the cache of CommonJS modules, and returns them. */
+function takeOwnModules(cache: NodeJS.Dict<NodeJS.Module>): NodeJS.Dict<NodeJS.Module> {
+  const own = Object.entries(cache)
+    .filter(([path]) => !/node_modules|\.node$/.test(path))
+    .filter(([path]) => !SHARED.some((part) => pathToFileURL(path).href.includes(part)));
+  for (const [path] of own) delete cache[path];
+  return Object.fromEntries(own);
+}
+
+/** Passes the query of a fresh module on to its imports, and changes no other import. */
+const resolveAfresh: ResolveHookSync = (specifier, context, nextResolve) => {
+  const found = nextResolve(specifier, context);
+  const number = QUERY_VALUE.exec(context.parentURL ?? '')?.[1];
+  const isShared = !found.url.startsWith('file:') || SHARED.some((part) => found.url.includes(part));
+  if (number === undefined || isShared) return found;
+  const url = new URL(found.url);
+  url.searchParams.set(QUERY, number);
+  return { ...found, url: url.href };
+};

@@ -1,0 +1,20 @@
+import type { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';
+import { currentEnvironment, type TimerClock } from '../environment.ts';
+
+/** The threads for which Node is loading a module, with real I/O. Their simulation waits meanwhile. */
+export const loadingThreads = new WeakSet<SimulatedThread>();
+
+/** Returns the simulated thread of the code that is executing, if it has one. */
+export function currentThread(): SimulatedThread | undefined {
+  return (currentEnvironment() as { readonly thread?: SimulatedThread } | undefined)?.thread;
+}
+
+/** Lets the lab see more of what the code of one thread does. */
+export interface ThreadWatcher {
+  /** Returns the clock for one new timer. */
+  timerClock(): TimerClock;
+  /** Called with each new promise, microtask and `nextTick`. */
+  onContinuation(): void;
+}
+
+export const threadWatchers = new WeakMap<SimulatedThread, ThreadWatcher>();

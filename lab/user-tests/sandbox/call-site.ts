@@ -1,0 +1,120 @@
+import { basename, join, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { packageFolder } from '../../../src/tooling/package.ts';
+
+export const OWN_FOLDERS = ['src', 'lab', 'dist/src', 'dist/lab', 'dist/bundle'].map(
+  (name) => join(packageFolder, name) + sep,
+);
+/** An ORM or a web framework can put many frames between the application and Kontiki. */
+const FRAMES_MAX = 40;
+/** A handler can make a use in every call, so fewer frames are searched for its location. */
+const CALLER_FRAMES_MAX = 12;
+
+/** The locations of the stacks seen so far. Formatting a stack is slow, above all with source maps. */
+const locations = new Map<string, string | null>();
+
+export type Callee = (...given: never[]) => unknown;
+
+interface Frame {
+  readonly path: string;
+  /** As in `app.mjs:34`. */
+  readonly line: string;
+  /** As in `Seats.apply (file:///app/seats.mjs:34:7)`. */
+  readonly text: string;
+}
+
+/** Records the current stack. V8 formats it only if `lineOf` is called. */
+export function captureStack(above?: Callee, framesMax = FRAMES_MAX): object {
+  const [holder, limit] = [{}, Error.stackTraceLimit];
+  Error.stackTraceLimit = framesMax;
+  Error.captureStackTrace(holder, above);
+  Error.stackTraceLimit = limit;
+  return holder;
+}
+
+/**
+ * Identifies the application's two innermost lines on the current stack, because the first is often that of a helper.
+ * With `isSynchronous`, it leaves out the functions that only await the running one.
+ */
+export function applicationFrames({ isSynchronous = false } = {}): string {
+  return sitesAbove(applicationFrames, FRAMES_MAX)
+    .filter((frame) => !isSynchronous || !frame.isAsync())
+    .map((frame) => ({ path: pathOf(frame.getFileName() ?? 'node:'), line: frame.getLineNumber() }))
+    .filter(({ path }) => !isInternal(path) && !path.includes('node_modules'))
+    .slice(0, 2)
+    .map(({ path, line }) => `${path}:${line}`)
+    .join();
+}
+
+/**
+ * Returns the source location from which the running function `callee` was called. If a dependency called it, that is
+ * where the user's code called the dependency. Returns null if Node or Kontiki called it.
+ */
+export function callerOf(callee: Callee): string | null {
+  const key = sitesAbove(callee, CALLER_FRAMES_MAX)
+    .map((site) => `${site.getFileName()}:${site.getPosition()}`)
+    .join();
+  if (!locations.has(key)) {
+    const frames = framesOf(captureStack(callee, CALLER_FRAMES_MAX));
+    const end = frames.findIndex(({ path }) => isInternal(path));
+    locations.set(key, innermost(end < 0 ? frames : frames.slice(0, end))?.text ?? null);
+  }
+  return locations.get(key) ?? null;
+}
+
+export function forgetCallers(): void {
+  locations.clear();
+}
+
+/** Returns the user's innermost line in the stack of an error, as in `app.mjs:34`, or else that of a package. */
+export function lineOf(error: unknown): string | null {
+  return innermost(externalFramesOf(error))?.line ?? null;
+}
+
+export function ownLineOf(error: unknown): string | null {
+  return externalFramesOf(error).find(isOwn)?.line ?? null;
+}
+
+/** Returns ` at app.mjs:34`, or nothing if the line is unknown. */
+export function atLineOf(error: unknown): string {
+  const line = lineOf(error);
+  return line === null ? '' : ` at ${line}`;
+}
+
+/** Ends a message with the frame that threw. The errors of a handler and of an index each have the inner one as their cause. */
+export function atSiteOf(error: unknown): string {
+  const { cause } = Object(error);
+  const site = [Object(cause).cause, cause, error]
+    .map((one) => innermost(externalFramesOf(one)))
+    .find(Boolean);
+  return site === undefined ? '' : `, at ${site.text}`;
+}
+
+/** Returns whether the innermost line of a stack, apart from Node's and Kontiki's, is that of a package. */
+export function isCalledByPackage(site: object): boolean {
+  return externalFramesOf(site)[0]?.path.includes('node_modules') === true;
+}
+
+/** This avoids the formatting and the source maps, which would be too slow for every call. */
+function sitesAbove(callee: Callee, framesMax: number): NodeJS.CallSite[] {
+  const { prepareStackTrace } = Error;
+  Error.prepareStackTrace = (_error, sites) => sites;
+  const sites: NodeJS.CallSite[] | string = Object(captureStack(callee, framesMax)).stack;
+  Error.prepareStackTrace = prepareStackTrace;
+  return Array.isArray(sites) ? sites : [];
+}
+
+function framesOf(error: unknown): Frame[] {
+  const matches = String(Object(error).stack).matchAll(/^\s+at ((?:async )?(?:.*? \()?(.+):(\d+):\d+\)?)$/gm);
+  return [...matches].map(([, text = '', file = '', line]) => {
+    const path = pathOf(file);
+    return { path, line: `${basename(path)}:${line}`, text };
+  });
+}
+
+const externalFramesOf = (error: unknown): Frame[] => framesOf(error).filter(({ path }) => !isInternal(path));
+const innermost = (frames: Frame[]): Frame | undefined => frames.find(isOwn) ?? frames[0];
+const isOwn = ({ path }: Frame): boolean => !path.includes('node_modules');
+const pathOf = (file: string): string => (file.startsWith('file:') ? fileURLToPath(file) : join(file));
+const isInternal = (path: string): boolean =>
+  path.startsWith('node:') || OWN_FOLDERS.some((folder) => path.startsWith(folder));

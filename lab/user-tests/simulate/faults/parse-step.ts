@@ -1,0 +1,65 @@
+import { InvalidOptions } from '../../../../src/common/errors.ts';
+import { formatValue, isOptions } from '../../../../src/raft/option-validation.ts';
+import { formatCounted } from '../../../../src/tooling/quantities.ts';
+import { step as stepSchema } from '../../../scenarios/parser/fault-settings.ts';
+import { scenarioOf } from '../../../scenarios/parser/parse.ts';
+import { ScenarioError, type ScenarioProblem } from '../../../scenarios/scenario/problems.ts';
+import type { TimelineStep } from '../../../scenarios/scenario/scenario.ts';
+import { workersNeededBy } from '../../../scenarios/scenario/values/selectors.ts';
+import type { World } from '../../../worlds/faults/world.ts';
+import { unsupportedIn } from '../../../worlds/world/subjects/limits.ts';
+
+/**
+ * Parses the argument of `inject` as the only step of a scenario, and returns its repetitions.
+ *
+ * @throws InvalidOptions
+ */
+export function parseStep(given: unknown, world: World): TimelineStep[] {
+  if (!isOptions(given))
+    throw new InvalidOptions([
+      `inject: expected a step such as { partition: 'leader' }, found ${formatValue(given)}`,
+    ]);
+  const written = plainCopy({ ...given, at: Object(given).at ?? '0s' });
+  const { data } = stepSchema.safeParse(written);
+  const unsupported = data === undefined ? [] : unsupportedIn({ ...data, line: 1 }, 'state machine');
+  if (unsupported.length > 0)
+    throw new InvalidOptions(unsupported.map((name) => `inject: a script cannot use \`${name}\``));
+  const problems = problemsOf(written, world).filter((one) => data === undefined || !needsEarlierSteps(one));
+  if (data === undefined || problems.length > 0) throw new InvalidOptions(problems.map(describeProblem));
+  const { everyMs, times, ...step } = data;
+  const [needed, workers] = [workersNeededBy(step), world.workerIds?.length ?? 0];
+  if (step.atMs === 0 && needed > workers)
+    throw new InvalidOptions([
+      `inject: the step needs ${formatCounted(needed, 'worker')}, but the script has started ${workers}`,
+    ]);
+  return Array.from({ length: times }, (_, at) => ({ ...step, atMs: step.atMs + at * everyMs, line: 1 }));
+}
+
+function plainCopy(step: object): object {
+  try {
+    return structuredClone(step);
+  } catch {
+    throw new InvalidOptions(['inject: expected plain data in the step. To select a node, give its `id`']);
+  }
+}
+
+function problemsOf(step: object, { replicas, machineIds }: World): readonly ScenarioProblem[] {
+  // The lab's own state machine has versions only with `hooks`.
+  const cluster = { replicas: replicas.length, spares: machineIds.length - replicas.length, hooks: {} };
+  try {
+    scenarioOf({ duration: '24h', cluster, timeline: [step] }, 'inject');
+    return [];
+  } catch (error) {
+    if (error instanceof ScenarioError) return error.problems;
+    throw error;
+  }
+}
+
+/** The parser tracks the members through a timeline, but sees only one step here. */
+function needsEarlierSteps({ expected }: ScenarioProblem): boolean {
+  return /^ids (of members|that are not members)/.test(expected);
+}
+
+function describeProblem({ where, found, expected }: ScenarioProblem): string {
+  return `${where.replace('timeline[0]', 'inject')}: found ${found}, expected ${expected}`;
+}

@@ -1,0 +1,336 @@
+import { RunRecording } from '../../reports/report/page/run-recording.ts';
+import type { Scenario, TimelineStep } from '../../scenarios/scenario/scenario.ts';
+import type { Violation, WorldObservation } from '../../worlds/checkers/checker.ts';
+import type { Injection } from '../../worlds/world/results/run-result.ts';
+import type { ShownCall } from '../../worlds/world/results/shown-call.ts';
+import { SimulatedClock } from '../../worlds/world/simulated/engine/clock.ts';
+import { AIMED_LINE } from '../programs/aimed-faults.ts';
+import type { FetchHandler } from '../programs/application.ts';
+import { injectionsOf } from '../programs/explanation/describe-failure.ts';
+import type { RunPlan } from '../programs/planning/plan.ts';
+import { withPrograms } from '../programs/program-world.ts';
+import { EVENTUALLY_MS } from '../programs/properties.ts';
+import { NotSimulated } from '../sandbox/application/refusal.ts';
+import type { PackageTimers } from '../sandbox/script/package-timers.ts';
+import { printBriefly } from '../search/print.ts';
+import { describeStep } from '../under-faults/cluster/rollout.ts';
+import { CONVERGES_WITHIN_MS, WitnessedCluster } from '../under-faults/cluster/witnessed-cluster.ts';
+import { abbreviate } from '../under-faults/describe-failure.ts';
+import { type Fault, FaultFound, ruleOf, StateMachineAtFault } from '../under-faults/fault.ts';
+import type { Subject } from '../under-faults/instance/subject.ts';
+import { blameOutsideState } from '../under-faults/outside-state.ts';
+import { describeWritten } from '../under-faults/written-rows.ts';
+import { generateBackground } from './background.ts';
+import { Deadlines } from './deadlines.ts';
+import { type Failure, isLoad, isOfWorker } from './failure.ts';
+import { DrawnFaults, idOf } from './faults/drawn-faults.ts';
+import { LateDeliveries } from './faults/late-deliveries.ts';
+import { LostAnswers } from './faults/lost-answers.ts';
+import { NO_FAULT, ScriptFaults } from './faults/script-faults.ts';
+import { checkCalls } from './final-checks.ts';
+import { type AnyOptions, DEFAULT_FAULTS } from './options.ts';
+import { ENDED_CLIENT, ScriptCalls, type Untyped } from './script-calls.ts';
+import { ScriptCheckers } from './script-checkers.ts';
+import { ScriptThread } from './script-thread.ts';
+import type { ScriptedCluster, ScriptedNode } from './scripted-cluster.ts';
+import { Skips } from './skips.ts';
+import { SubscriptionLog } from './subscription-log.ts';
+import type { Watchdog } from './watchdog.ts';
+import { CoordinationGroup } from './workers/coordination-group.ts';
+import { Workers } from './workers/workers.ts';
+
+export type Script = (cluster: ScriptedCluster<Untyped>) => unknown;
+
+/** The parts of a test that all its runs share. */
+export interface TestContext {
+  readonly watchdog: Watchdog;
+  readonly packageTimers: PackageTimers;
+  readonly onLongSleep: (what: string) => void;
+}
+
+/** One run of a search. */
+export interface ScriptCase {
+  readonly seed: number;
+  /** The ids of the random faults that may occur, or null for all. */
+  readonly kept: readonly number[] | null;
+  /** The faults that the run aims at the workers, and the seed of the survey that they come from. */
+  readonly aimed?: { readonly plan: RunPlan; readonly surveySeed: number };
+}
+
+/** Runs a script on one new cluster, heals its faults, and checks the outcome. */
+export class ScriptRun {
+  readonly seed: number;
+  readonly case: ScriptCase;
+  readonly cluster: WitnessedCluster;
+  /** Null until the script starts a worker, or states a property. */
+  workers: Workers | null = null;
+  /** Null unless a report is wanted. */
+  readonly recording: RunRecording | null;
+  /** Says so if the script has returned right after a call, whose result it then cannot have checked. */
+  readonly notAwaited: string[] = [];
+  readonly drawn: DrawnFaults;
+  readonly skips: Skips;
+  readonly lostAnswers: LostAnswers;
+  readonly lateAnswers: LateDeliveries;
+  readonly lateValues: LateDeliveries;
+  readonly subscriptionLog: SubscriptionLog;
+  readonly #subject: Subject;
+  readonly #scenario: Scenario;
+  readonly #hasLoad: boolean;
+  readonly #isTimelineDrawn: boolean;
+  readonly #thread: ScriptThread;
+  readonly #faults: ScriptFaults;
+  readonly #checkers: ScriptCheckers;
+  readonly #deadlines: Deadlines;
+  readonly #coordination: CoordinationGroup;
+  readonly #fetch: FetchHandler<unknown> | undefined;
+
+  constructor(subject: Subject, options: AnyOptions, one: ScriptCase, context: TestContext) {
+    const { seed, kept, aimed } = one;
+    // A run with the survey's seed must repeat the survey up to its first aimed fault.
+    const window = aimed === undefined || seed === aimed.surveySeed ? null : aimed.plan.window;
+    const { scenario, steps } = generateBackground(
+      subject,
+      options,
+      seed,
+      window && window.toMs - window.fromMs,
+    );
+    this.case = one;
+    this.#fetch = options.fetch as FetchHandler<unknown> | undefined;
+    this.seed = seed;
+    this.drawn = new DrawnFaults(kept);
+    this.#isTimelineDrawn = options.scenario === undefined;
+    this.recording = options.html === undefined ? null : new RunRecording();
+    this.#subject = subject;
+    this.#scenario = scenario;
+    this.#hasLoad = steps.length > 0;
+    this.cluster = new WitnessedCluster(subject, {
+      scenario,
+      seed,
+      steps,
+      mayQueriesWait: true,
+      observe: (observation) => this.#observe(observation),
+      onSimulationFailed: ({ during, cause }) => {
+        if (cause instanceof NotSimulated) this.#thread.fail({ message: cause.message, cause, site: cause });
+        else if (during === 'unhandled rejection')
+          this.#thread.onThrown(cause, 'nothing handled a promise that rejected with');
+      },
+    });
+    this.cluster.world.extensions.push({ servesClients: true });
+    this.#thread = new ScriptThread(this.cluster.simulation, {
+      seed,
+      timeMs: options.timeMs,
+      ...context,
+    });
+    this.#checkers = new ScriptCheckers(scenario, this.cluster);
+    this.#coordination = new CoordinationGroup(this.cluster);
+    const world = withPrograms(this.cluster.world, () => this.workers);
+    this.#faults = new ScriptFaults(this.cluster, this.#thread, this.#checkers, world);
+    this.#deadlines = new Deadlines(this.cluster);
+    this.skips = new Skips({
+      cluster: this.cluster,
+      thread: this.#thread,
+      faults: this.#faults,
+      checkers: this.#checkers,
+      deadlines: this.#deadlines,
+      electionMs: scenario.cluster.electionTimeout.toMs,
+    });
+    const { faults = DEFAULT_FAULTS } = options;
+    const late = (name: 'late-answer' | 'late-value'): LateDeliveries =>
+      new LateDeliveries(this.cluster.simulation, this.drawn, name, faults.includes(name));
+    this.lostAnswers = new LostAnswers(
+      this.cluster,
+      this.#thread,
+      this.drawn,
+      faults.includes('lost-answer'),
+    );
+    this.lateAnswers = late('late-answer');
+    this.lateValues = late('late-value');
+    this.subscriptionLog = new SubscriptionLog(this.cluster);
+  }
+
+  get failure(): Failure | null {
+    const { failure } = this.#thread;
+    return failure && this.cluster.clocks.explain(failure);
+  }
+
+  /** The ids of the random faults that have begun. */
+  get begun(): number[] {
+    const aimed = this.workers?.run.faults.flatMap(({ planned }) =>
+      planned === null ? [] : idOf('aimed', planned.id),
+    );
+    return [...this.drawn.begun, ...(aimed ?? [])];
+  }
+
+  get calls(): ShownCall[] {
+    return this.cluster.shownCalls;
+  }
+
+  /** The faults that have begun, including those without an effect so far. */
+  get faults(): Injection[] {
+    const others = this.#faults.injections
+      .filter(({ line }) => line !== AIMED_LINE)
+      .map((fault) => ({ ...fault, what: describeStep(fault.what) }));
+    return [...others, ...(this.workers === null ? [] : injectionsOf(this.workers.run))].sort(
+      (a, b) => a.atMs - b.atMs,
+    );
+  }
+
+  /** The steps of the options `scenario` and `faults` that have begun. */
+  get begunSteps(): TimelineStep[] {
+    return this.#scenario.timeline.filter((step) => this.#faults.hasBegun(step));
+  }
+
+  get withoutEffect(): string[] {
+    // A full round makes so many runs that some random fault is bound to have no effect.
+    const isRandom = ({ line }: Injection): boolean =>
+      line === AIMED_LINE || (this.case.aimed !== undefined && this.#isTimelineDrawn);
+    return this.#faults.timeline.withoutEffect
+      .filter((one) => !isRandom(one))
+      .map(({ what, why }) => `the fault "${what}" had no effect: ${why}`);
+  }
+
+  async run(script: Script): Promise<void> {
+    try {
+      await this.#play(script);
+    } catch (error) {
+      if (!(error instanceof FaultFound)) throw error;
+      const fault = await this.cluster.explainLateTimers(blameOutsideState(this.#subject, error.fault));
+      const { kind, message } = fault;
+      this.#thread.fail({
+        message: [
+          `this rule was violated: ${ruleOf(fault)}`,
+          `  ${abbreviate(message)}`,
+          ...describeWritten(fault),
+        ].join('\n'),
+        cause: new StateMachineAtFault(abbreviate(message), kind),
+        site: this.#thread.site,
+      });
+    } finally {
+      this.#thread.release();
+      await this.workers?.end();
+      await this.cluster.release();
+    }
+  }
+
+  async #play(script: Script): Promise<void> {
+    const { cluster } = this;
+    const { hasPrevious, versions, logsWrites, queryErrors } = this.#subject;
+    const newClock = (): SimulatedClock =>
+      new SimulatedClock({ simulation: cluster.simulation, name: 'script' });
+    // A timer with a date needs the script's clock to agree with the nodes'. Any other script starts at midnight.
+    const clockOfNodes = logsWrites ? newClock() : null;
+    // A query's error fails the run only after the script, because Vitest would wait forever for an `expect(call).rejects`.
+    const queryFaults: Fault[] = [];
+    if (queryErrors !== null) queryErrors.defer = (fault) => void queryFaults.push(fault);
+    await cluster.start(hasPrevious ? versions.before : versions.after);
+    const hasAllVoters = (): boolean => cluster.world.replicas.length === this.#scenario.cluster.replicas;
+    await cluster.runUntil(
+      cluster.nowMs + CONVERGES_WITHIN_MS,
+      () => hasAllVoters() && cluster.hasConverged(),
+    );
+    if (this.#hasLoad) cluster.clients.start();
+    if (this.#isTimelineDrawn) this.#faults.startDrawn(this.#scenario.timeline, this.drawn);
+    else this.#faults.start(this.#scenario.timeline);
+    const scripted = this.#scriptedCluster(clockOfNodes === null ? cluster.nowMs : 0);
+    this.#thread.start(() => script(scripted), clockOfNodes ?? newClock());
+    const isOver = (): boolean => {
+      this.workers?.check();
+      return this.#thread.isOver();
+    };
+    await cluster.runUntil(Number.POSITIVE_INFINITY, isOver, { isExact: true });
+    for (const failure of this.workers?.notAwaited ?? []) this.#thread.fail(failure);
+    if (this.failure !== null) return;
+    this.#noteMissingAwait();
+    await this.workers?.finishFaults();
+    if (this.failure !== null) return;
+    await this.workers?.end();
+    for (const failure of this.lostAnswers.unused) this.#thread.fail(failure);
+    this.#faults.healAll();
+    await cluster.converge();
+    if (queryFaults[0] !== undefined) throw new FaultFound(queryFaults[0]);
+    this.#report(this.#checkers.finish(cluster.nowMs));
+    if (this.failure === null) await checkCalls(this.#subject, cluster, this.seed);
+  }
+
+  #noteMissingAwait(): void {
+    if (this.#thread.isSkipping) this.notAwaited.push('the script returned without awaiting skip()');
+    const last = this.calls.findLast((call) => !isLoad(call) && !isOfWorker(call));
+    if (last?.atMs === this.cluster.nowMs)
+      this.notAwaited.push(`the script returned without awaiting ${last.text}`);
+  }
+
+  /** @param midnightMs - The time of the simulation at which the script's clock has started. */
+  #scriptedCluster(midnightMs: number): ScriptedCluster<Untyped> {
+    const thread = this.#thread;
+    const { machineIds } = this.cluster.world;
+    const parts = {
+      subject: this.#subject,
+      cluster: this.cluster,
+      thread,
+      faults: this.#faults,
+      lostAnswers: this.lostAnswers,
+      lateAnswers: this.lateAnswers,
+      lateValues: this.lateValues,
+      subscriptionLog: this.subscriptionLog,
+    };
+    const calls = new ScriptCalls(parts);
+    const workers = (): Workers => {
+      this.workers ??= new Workers({
+        cluster: this.cluster,
+        thread,
+        faults: this.#faults,
+        coordination: this.#coordination,
+        calls: parts,
+        planned: this.case.aimed?.plan.faults.filter(({ id }) => this.drawn.allows('aimed', id)) ?? [],
+        fetch: this.#fetch,
+        midnightMs,
+      });
+      return this.workers;
+    };
+    const nodes = machineIds.map((id) => calls.node(id));
+    const node = (id: string): ScriptedNode<Untyped> => {
+      const found = nodes.find((one) => one.id === id);
+      if (found !== undefined) return found;
+      throw new RangeError(`node: expected one of ${machineIds.join(', ')}, found ${printBriefly(id)}`);
+    };
+    return {
+      nodes: [...nodes],
+      node,
+      leader: () =>
+        thread.wait(
+          () => 'a leader with a quorum',
+          () => calls.leader().then(node),
+        ),
+      client: (credential) => thread.call(() => calls.client(credential), ENDED_CLIENT),
+      sleep: (ms) => thread.sleep(ms),
+      skip: (ms) => {
+        if (this.workers?.hasWorkers)
+          throw new Error('skip: it would jump over the timers of the workers. Use sleep()');
+        return this.skips.skip(ms);
+      },
+      inject: (step) => thread.call(() => this.#faults.inject(step), NO_FAULT),
+      worker: (main, world, credential) =>
+        thread.call(() => workers().add(main as never, world, credential), 'w1'),
+      always: (check) => thread.call(() => workers().always(check)),
+      eventually: async (check, withinMs = EVENTUALLY_MS) =>
+        thread.call(workers, null)?.eventually(check, withinMs) ?? new Promise(() => {}),
+    };
+  }
+
+  #observe(observation: WorldObservation): void {
+    this.#faults.timeline.observe(observation);
+    this.#deadlines.observe(observation);
+    this.workers?.observe(observation);
+    this.recording?.observe(observation);
+    this.#report(this.#checkers.observe(observation));
+  }
+
+  #report(violation: Violation | null): void {
+    if (violation === null) return;
+    this.#thread.fail({
+      message: `the checker ${violation.checker} failed: ${violation.message}. Unless the faults have destroyed the data of a majority, this is a bug in Kontiki`,
+      site: this.#thread.site,
+    });
+  }
+}
