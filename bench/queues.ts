@@ -13,8 +13,8 @@ import { row } from './support/table.ts';
 import { hasRedis, postgres, redis, type System } from './tables/systems.ts';
 
 const LOADS = [
-  { concurrency: 1, tasks: 1000 },
-  { concurrency: 32, tasks: 16_000 },
+  { concurrency: 1, tasks: 200 },
+  { concurrency: 32, tasks: 6400 },
 ] as const;
 const WARM_UP_ROUNDS = 2;
 
