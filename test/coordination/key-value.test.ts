@@ -317,7 +317,8 @@ it('docs/reference/coordination.md names every option, setting and reason', () =
   const declarations =
     source.join('').match(/^export interface \w*(?:Options|Settings)\b[\s\S]*?^\}/gm) ?? [];
   const options = declarations.join('').match(/(?<=^ {2}readonly )\w+/gm) ?? [];
-  const reasons = read('src/coordination/errors.ts').match(/(?<=(?:\||reason:) ')[a-z-]+/g) ?? [];
+  const errors = read('src/coordination/errors.ts') + read('src/common/leases/lease-lost.ts');
+  const reasons = errors.match(/(?<=(?:\||reason:) ')[a-z-]+/g) ?? [];
   const page = read('docs/reference/coordination.md');
   expect(Math.min(options.length, reasons.length)).toBeGreaterThan(15);
   expect([...options, ...reasons].filter((name) => !page.includes(`\`${name}\``))).toEqual([]);

@@ -26,7 +26,7 @@ export class ClockSetter {
     return this.#reading.rate === 1 && !this.#suspensions.held;
   }
 
-  jump(byMs: number, dateMs: number): void {
+  jump(byMs: number, dateMs = 0): void {
     const { bothMs, wallOnlyMs } = splitJump(byMs, dateMs);
     const { localMs, wallOffsetMs, ...rest } = this.#anchored();
     this.#set({ ...rest, localMs: localMs + bothMs, wallOffsetMs: wallOffsetMs + wallOnlyMs });
