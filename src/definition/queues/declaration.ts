@@ -1,6 +1,7 @@
 import { InvalidOptions } from '../../common/errors.ts';
 import { anInteger, type OptionTable, validateOptions } from '../../raft/option-validation.ts';
 import type { Table, TableDeclaration } from '../tables/declarations.ts';
+import type { Keys } from '../tables/store.ts';
 import { indexesOf } from './lanes.ts';
 import type { TaskRow } from './task-row.ts';
 
@@ -75,6 +76,7 @@ export function queue<Payload>(options: QueueOptions = {}): QueueDeclaration<Pay
     kind: 'table',
     key: (task) => task.id,
     indexes: indexesOf(attemptsMax) as QueueDeclaration<Payload>['indexes'],
+    ...({ unread: 'payload' } satisfies Partial<Keys>),
     queue: { attemptsMax, retryMs, timeoutMs },
   };
 }

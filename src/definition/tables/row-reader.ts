@@ -18,6 +18,14 @@ export function decodeRow(row: Encoded): unknown {
   return new RowReader(row).value();
 }
 
+/**
+ * Returns a row without one of its fields, whose size then hardly adds to the cost. The other texts may be slices of the encoded row,
+ * so the caller must not keep them.
+ */
+export function glanceAtRow(row: Encoded, omitted: string): unknown {
+  return new RowReader(row, true).without(omitted);
+}
+
 /** Whether the ASCII texts of the decoded row refer to the encoded one. */
 export const hasSlices = (row: Encoded): boolean => row.length <= SLICED_ROW_MAX;
 
@@ -28,10 +36,12 @@ export function decodeItemAt(row: Encoded, position: number): unknown {
 
 class RowReader {
   readonly #row: Encoded;
+  readonly #maySlice: boolean;
   #at = 0;
 
-  constructor(row: Encoded) {
+  constructor(row: Encoded, maySlice = hasSlices(row)) {
     this.#row = row;
+    this.#maySlice = maySlice;
   }
 
   value(): unknown {
@@ -68,22 +78,31 @@ class RowReader {
     return this.value();
   }
 
+  without(omitted: string): unknown {
+    if (this.#row.charCodeAt(this.#at) !== Tag.object) return this.value();
+    this.#at += 1;
+    return this.#fields(omitted);
+  }
+
   #skip(): void {
-    if (this.#row.charCodeAt(this.#at) !== Tag.string) this.value();
+    const tag = this.#row.charCodeAt(this.#at);
+    if (tag !== Tag.string && tag !== Tag.object && tag !== Tag.array) this.value();
     else {
       this.#at += 1;
-      const length = this.#size();
-      this.#at += length;
+      const size = this.#size();
+      if (tag === Tag.string) this.#at += size;
+      else for (let left = tag === Tag.object ? 2 * size : size; left > 0; left -= 1) this.#skip();
     }
   }
 
-  #fields(): object {
+  #fields(omitted?: string): object {
     const fields: Record<string, unknown> = {};
     let takesAnyKey = false;
     for (let left = this.#size(); left > 0; left -= 1) {
       const name = this.#name();
       if (!takesAnyKey) takesAnyKey = prepareForKey(fields, name);
-      fields[name] = this.value();
+      if (name === omitted) this.#skip();
+      else fields[name] = this.value();
     }
     return fields;
   }
@@ -123,7 +142,7 @@ class RowReader {
     const from = this.#at;
     this.#at += length;
     const bytes = row.slice(from, this.#at);
-    if (length < SLICE_LENGTH_MIN || hasSlices(row)) {
+    if (length < SLICE_LENGTH_MIN || this.#maySlice) {
       let bits = 0;
       for (let at = from; at < this.#at; at += 1) bits |= row.charCodeAt(at);
       if (bits < 0x80) return bytes;

@@ -18,7 +18,7 @@ import { unreadableIndex } from './mistakes.ts';
 import { type ReadContext, RowList } from './read-limits.ts';
 import { Readers, type ReadLog } from './readers.ts';
 import { checkRowWeight } from './row-limits.ts';
-import { decodeRow } from './row-reader.ts';
+import { decodeRow, glanceAtRow } from './row-reader.ts';
 import type { ListedRange } from './row-sample.ts';
 import { type Encoded, encodeRow, hashOf, ROW_BYTES_MAX } from './row-writer.ts';
 import { KEY_BYTES_MAX, sortKey } from './sort-key.ts';
@@ -30,6 +30,8 @@ export interface Keys {
   readonly indexes: Readonly<Record<string, (row: never) => unknown>>;
   /** Returns the time at which a row expires. Only Kontiki's own tables have this function, which must not throw. */
   readonly expiryOf?: (row: Encoded) => number;
+  /** A field that none of these functions reads, such as the payload of a task. A write does not decode it. */
+  readonly unread?: string;
 }
 
 /** A cell is a table whose only row is a list of its value. */
@@ -327,14 +329,19 @@ export class Store {
     content.misplaced?.delete(key, undo);
     // The leader that wrote a row from the log may have had another key function.
     const isLogged = this.#hasUsersKeys && this.#shared.trustsLog && this.#shared.journal === null;
-    const row = encoded !== undefined && (isLogged || indexes.length > 0) ? decodeRow(encoded) : undefined;
-    if (indexes.length > 0) this.#reindex({ key, oldRow: before && decodeRow(before), row, encoded }, undo);
+    const row = encoded !== undefined && (isLogged || indexes.length > 0) ? this.#decodeForKeys(encoded) : undefined;
+    if (indexes.length > 0) this.#reindex({ key, oldRow: before && this.#decodeForKeys(before), row, encoded }, undo);
     if (isLogged && row !== undefined) this.#noteIfMisplaced(key, row);
     if (expiries !== null) {
       this.#requeue(expiries, key, before, encoded);
       undo?.push(() => this.#requeue(expiries, key, encoded, before));
     }
     return before !== undefined;
+  }
+
+  #decodeForKeys(row: Encoded): unknown {
+    const { unread } = this.#keys;
+    return unread === undefined ? decodeRow(row) : glanceAtRow(row, unread);
   }
 
   /** The functions of the indexes get the same decoded row when it is added and when it is removed. */
