@@ -41,8 +41,8 @@ async function officeWith(tasks: number, when: number) {
   });
   await node.waitForLeader();
   const office = machine.bind(node);
-  for (let left = tasks; left > 0; left -= SHORT)
-    await office.add({ count: SHORT, when }, { timeoutMs: 60_000 });
+  for (let left = tasks; left > 0; left -= TASKS_PER_TURN)
+    await office.add({ count: TASKS_PER_TURN, when }, { timeoutMs: 60_000 });
   return { ...office, [Symbol.asyncDispose]: () => node.close() };
 }
 

@@ -1,7 +1,7 @@
 import { deepStrictEqual } from 'node:assert/strict';
 import { encodeItems } from 'kontiki';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { decodeRow } from '../../src/definition/tables/row-reader.ts';
+import { decodeRow, glanceAtRow } from '../../src/definition/tables/row-reader.ts';
 import {
   encodeRow,
   hashData,
@@ -19,6 +19,8 @@ function expectExact(value: unknown): void {
   expect(hexOf(itemOf(row))).toBe(Buffer.from(frame.subarray(4)).toString('hex'));
   expect(hashOf(row)).toBe(hashData(value));
   deepStrictEqual(decodeRow(row), value);
+  const around = encodeRow({ before: 'é', skipped: value, after: 1 });
+  if (around !== null) deepStrictEqual(glanceAtRow(around, 'skipped'), { before: 'é', after: 1 });
 }
 
 describe('a row', () => {

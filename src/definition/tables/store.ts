@@ -329,8 +329,10 @@ export class Store {
     content.misplaced?.delete(key, undo);
     // The leader that wrote a row from the log may have had another key function.
     const isLogged = this.#hasUsersKeys && this.#shared.trustsLog && this.#shared.journal === null;
-    const row = encoded !== undefined && (isLogged || indexes.length > 0) ? this.#decodeForKeys(encoded) : undefined;
-    if (indexes.length > 0) this.#reindex({ key, oldRow: before && this.#decodeForKeys(before), row, encoded }, undo);
+    const row =
+      encoded !== undefined && (isLogged || indexes.length > 0) ? this.#decodeForKeys(encoded) : undefined;
+    if (indexes.length > 0)
+      this.#reindex({ key, oldRow: before && this.#decodeForKeys(before), row, encoded }, undo);
     if (isLogged && row !== undefined) this.#noteIfMisplaced(key, row);
     if (expiries !== null) {
       this.#requeue(expiries, key, before, encoded);
