@@ -2,11 +2,14 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { UpgradeStep } from './upgrade-steps.ts';
 
-/** Returns the cells of each row in the changelog's table "Before you upgrade". */
+/** Returns the cells of each row in the changelog's tables under "Before you upgrade". */
 function rowsOf(changelog: string): string[][] {
-  const [, section = ''] = /^### Before you upgrade$(.*?)(?=^#|(?!.))/ms.exec(changelog) ?? [];
-  const lines = section.split('\n').filter((line) => line.startsWith('|'));
-  return lines.slice(2).map((line) =>
+  const [, section = ''] = /^### Before you upgrade$(.*?)(?=^#{1,3} |(?!.))/ms.exec(changelog) ?? [];
+  const lines = section
+    .replaceAll(/^\|.*\n\|---.*$/gm, '')
+    .split('\n')
+    .filter((line) => line.startsWith('|'));
+  return lines.map((line) =>
     line
       .split(/(?<!\\)\|/)
       .map((cell) => cell.trim())

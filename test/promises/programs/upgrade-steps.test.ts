@@ -12,9 +12,14 @@ it('every upgrade step has its row in the changelog', () => {
   expect(stepsWithoutRow(upgradeSteps, changelog)).toEqual([]);
 });
 
-it('a step must name one complete row of the table "Before you upgrade"', () => {
+it('a step must name one complete row of any table under "Before you upgrade"', () => {
   const changelog = [
     '### Before you upgrade',
+    '#### If you operate a cluster',
+    '| Change | Symptom | Upgrade step |',
+    '|---|---|---|',
+    '| A flag is new. | The start fails. | Pass it. |',
+    '#### If you use keys',
     '| Change | Symptom | Upgrade step |',
     '|---|---|---|',
     '| A name is required. | The call fails. | Pass a name. |',
@@ -23,7 +28,7 @@ it('a step must name one complete row of the table "Before you upgrade"', () => 
     '### Fixed',
     '| A bug is fixed. | It crashed. | None |',
   ].join('\n');
-  const wrong = ['is gone', 'is fixed', 'Pass a name', ' is re', 'Change'].map((change) => ({
+  const wrong = ['is gone', 'is fixed', 'Pass a name', ' is re', 'Change', '---'].map((change) => ({
     ...step,
     change,
   }));

@@ -1,6 +1,6 @@
 /** The edit that a user makes to a program of the previous release, because this release breaks that program on purpose. */
 export interface UpgradeStep {
-  /** Words from the column "Change" of one row in the changelog's table "Before you upgrade". */
+  /** Words from the column "Change" of one row in the changelog's section "Before you upgrade". */
   readonly change: string;
   /** The previous release's README, or one of its files in `docs/guide`, `examples` or `scenarios`. */
   readonly file: string;
