@@ -31,7 +31,7 @@ export interface CommandCodec<Command> {
  *
  * - strings, numbers, bigints, booleans, null and undefined;
  * - dates, buffers, and typed arrays other than `Float16Array`;
- * - regular expressions whose syntax every supported Node version can parse;
+ * - regular expressions without modifiers or duplicate group names;
  * - errors that have only a name, a message and a cause, without their stack;
  * - plain objects, arrays and sets of these;
  * - class instances, which decode to the result of their `toJSON()`, or else to a plain object of their own
