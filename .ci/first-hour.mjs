@@ -27,16 +27,14 @@ function installAndRunPrograms() {
   runShell(steps.join('\n'), checkout);
   if (runShell('tar -tzf kontiki-*.tgz', checkout).stdout.includes('dist/stale.js'))
     throw new Error('npm pack did not start from an empty dist');
-  const startedAt = performance.now();
   const { stderr } = runShell(last, first);
   if (/warn/i.test(stderr)) throw new Error(`npm install printed a warning:\n${stderr}`);
   runPrograms(first, ...FIRST_SECTIONS);
-  const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
-  console.log(`${seconds} s from npm install to the first replicated value`);
   runFurtherPrograms(first);
 }
 
 function runFurtherPrograms(folder) {
+  runPrograms(folder, 'Break a worker');
   expectIn(runPrograms(folder, 'Run a fault scenario'), 'PASSED');
   expectIn(runPrograms(folder, 'Test a property'), 'pass 1');
   runPrograms(folder, 'Use locks, keys, jobs and SQL');
@@ -44,13 +42,16 @@ function runFurtherPrograms(folder) {
 
 /** Saves the files of some sections of the README, runs the commands that it gives for them, and returns their output. */
 function runPrograms(folder, ...sections) {
-  const files = /[Ss]ave\s(?:this|it)\sas\s`(\S+)`(?:,\sand\srun\s`([^`]+)`)?:\n\n```\w+\n([\s\S]*?)```/g;
+  const files =
+    /[Ss]ave\s(?:this|it)\sas\s`(\S+)`(?:,\sand\srun\s`([^`]+)`)?:\n\n```\w+( server)?\n([\s\S]*?)```/g;
   let output = '';
   const text = sections.map((section) => sectionOf(readme, section)).join('\n');
-  for (const [, name, command, code] of text.matchAll(files)) {
+  for (const [, name, command, server, code] of text.matchAll(files)) {
     writeFileSync(join(folder, name), code);
     if (command === undefined) continue;
-    output += runShell(command, folder).stdout;
+    // A server runs until Ctrl-C, and must then exit with 0.
+    const prefix = server === undefined ? '' : 'timeout --preserve-status --signal INT 10 ';
+    output += runShell(prefix + command, folder).stdout;
     for (const [, line] of code.matchAll(/console\.log\(.*\); \/\/ (.*)/g)) expectIn(output, line);
   }
   if (output === '') throw new Error(`the README has no program under "${sections}"`);
@@ -117,7 +118,7 @@ function compileAndLint() {
     }
   }
   runShell('npx publint --strict ../kontiki/kontiki-*.tgz', folder);
-  // The declarations describe ES modules, which every supported Node.js version can also `require`.
+  // The declarations describe ES modules, which Node.js can also `require`.
   runShell('npx attw --profile esm-only ../kontiki/kontiki-*.tgz', folder);
 }
 
