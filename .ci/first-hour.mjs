@@ -27,9 +27,12 @@ function installAndRunPrograms() {
   runShell(steps.join('\n'), checkout);
   if (runShell('tar -tzf kontiki-*.tgz', checkout).stdout.includes('dist/stale.js'))
     throw new Error('npm pack did not start from an empty dist');
+  const startedAt = performance.now();
   const { stderr } = runShell(last, first);
   if (/warn/i.test(stderr)) throw new Error(`npm install printed a warning:\n${stderr}`);
   runPrograms(first, ...FIRST_SECTIONS);
+  const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
+  console.log(`${seconds} s from npm install to the first replicated value`);
   runFurtherPrograms(first);
 }
 
@@ -49,13 +52,19 @@ function runPrograms(folder, ...sections) {
   for (const [, name, command, server, code] of text.matchAll(files)) {
     writeFileSync(join(folder, name), code);
     if (command === undefined) continue;
-    // A server runs until Ctrl-C, and must then exit with 0.
-    const prefix = server === undefined ? '' : 'timeout --preserve-status --signal INT 10 ';
-    output += runShell(prefix + command, folder).stdout;
-    for (const [, line] of code.matchAll(/console\.log\(.*\); \/\/ (.*)/g)) expectIn(output, line);
+    const lines = [...code.matchAll(/console\.log\(.*\); \/\/ (.*)/g)].map(([, line]) => line);
+    output += runShell(server === undefined ? command : untilPrinted(command, lines.length), folder).stdout;
+    for (const line of lines) expectIn(output, line);
   }
   if (output === '') throw new Error(`the README has no program under "${sections}"`);
   return output;
+}
+
+/** Returns a script that runs a server until it has printed that many lines. The server must then stop with the exit code 0. */
+function untilPrinted(command, count) {
+  return `touch server.log; timeout --foreground 120 ${command} > server.log &
+    until [ $(wc -l < server.log) -ge ${count} ]; do kill -0 $!; sleep 0.1; done
+    kill $!; wait $!; cat server.log`;
 }
 
 /** Follows docs/guide/hand-written.md, and returns the folder of the project that it creates. */
