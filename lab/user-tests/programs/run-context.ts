@@ -137,7 +137,9 @@ export class RunContext {
       new SimulatedThread(new SimulatedProcess(simulation, name), 'app', clock, this.enter);
     this.worldThread = threadOf('world');
     this.providerThread = threadOf('provider');
-    this.servedHosts = new ServedHosts(network, (error) => this.fail('A handler of `serve` threw', error));
+    this.servedHosts = new ServedHosts(network, plan.hosts, (error) =>
+      this.fail('A handler of `serve` threw', error),
+    );
     this.realWork = RealWork.of(simulation);
     this.latest = latest;
     this.#fetch = fetch;

@@ -1,6 +1,7 @@
 import { formatCounted } from '../../../src/tooling/quantities.ts';
 import { inspectContent } from '../../support/revealed.ts';
 import { type Call, describeCall } from '../programs/calls.ts';
+import { KnownHosts } from '../programs/outside/known-hosts.ts';
 import { JOB_LEAD_MS, type PlannedFault, type RunPlan, type Window } from '../programs/planning/plan.ts';
 import type { Survey } from '../programs/planning/planner.ts';
 import { Rounds } from '../programs/planning/rounds.ts';
@@ -19,6 +20,7 @@ const OTHER_PLANS_MAX = 5;
 export class ApplicationRuns {
   readonly rounds: Rounds;
   readonly #options: AnyOptions;
+  readonly #hosts = new KnownHosts();
   #firstSurveyed: RunContext | null = null;
 
   constructor(options: AnyOptions, seed: number) {
@@ -32,12 +34,12 @@ export class ApplicationRuns {
     const whole = { epochMs: EPOCH_MS, fromMs: 0, toMs: durationMs };
     const plan = { number: 0, seed: this.rounds.surveySeed, window: whole, faults: [] };
     const windowsOf = (run: RunContext): Window[] => windowsOfRareJobs(run, durationMs);
-    const first = await this.execute(plan, {
+    const first = await this.#observe(plan, {
       isCancelled: (run) => run.isEnding && windowsOf(run).length > 0,
     });
     if (!first.wasCancelled) return this.#learnFrom(first.context);
     for (const window of windowsOf(first.context)) {
-      const failed = this.#learnFrom((await this.execute({ ...plan, window })).context);
+      const failed = this.#learnFrom((await this.#observe({ ...plan, window })).context);
       if (failed !== null) return failed;
     }
     return null;
@@ -50,7 +52,14 @@ export class ApplicationRuns {
   }
 
   execute(plan: RunPlan, settings?: RunSettings): Promise<ApplicationRun> {
-    return new ApplicationRun(this.#options, plan, settings).execute();
+    return new ApplicationRun(this.#options, { hosts: this.#hosts.names, ...plan }, settings).execute();
+  }
+
+  #observe(plan: RunPlan, settings?: RunSettings): Promise<ApplicationRun> {
+    return this.#hosts.learnFrom(
+      (hosts) => this.execute({ ...plan, hosts }, settings),
+      ({ context }) => ({ hosts: context.servedHosts, failure: context.failure }),
+    );
   }
 
   /**

@@ -55,6 +55,8 @@ export interface ScriptCase {
   readonly kept: readonly number[] | null;
   /** The faults that the run aims at the workers, and the seed of the survey that they come from. */
   readonly aimed?: { readonly plan: RunPlan; readonly surveySeed: number };
+  /** The hosts that a worker is expected to serve. */
+  readonly hosts?: ReadonlySet<string>;
 }
 
 /** Runs a script on one new cluster, heals its faults, and checks the outcome. */
@@ -284,6 +286,7 @@ export class ScriptRun {
         calls: parts,
         planned: this.case.aimed?.plan.faults.filter(({ id }) => this.drawn.allows('aimed', id)) ?? [],
         fetch: this.#fetch,
+        hosts: this.case.hosts,
         midnightMs,
       });
       return this.workers;

@@ -4,6 +4,7 @@ import type { RecordedRun } from '../../reports/report/page/page.ts';
 import type { RunRecording } from '../../reports/report/page/run-recording.ts';
 import { defaultSeed, SEEDS } from '../../support/default-seed.ts';
 import { outOfTime } from '../../support/undecided.ts';
+import { KnownHosts } from '../programs/outside/known-hosts.ts';
 import type { RunPlan } from '../programs/planning/plan.ts';
 import type { Survey } from '../programs/planning/planner.ts';
 import { Rounds } from '../programs/planning/rounds.ts';
@@ -43,6 +44,7 @@ export class ScriptTest {
   readonly #omissions: Omissions;
   readonly #load: LoadGaps;
   readonly #report: { seed: number; clusters: number; commands: number; faults: number };
+  readonly #hosts = new KnownHosts();
   #last: ScriptRun | null = null;
   /** Null until a run has shown workers, at which `faults` lets faults aim. */
   #rounds: Rounds | null = null;
@@ -64,7 +66,7 @@ export class ScriptTest {
   async run(): Promise<SimulateReport> {
     const failed = await findFailure({
       draw: () => this.#cases(),
-      run: (one) => this.#execute(one),
+      run: (one) => this.#executeWithHosts(one),
       signatureOf,
       onPassed: (run) => this.#count(run),
       coverage: () => this.#rounds?.coverage ?? null,
@@ -125,6 +127,16 @@ export class ScriptTest {
 
   #caseOf(plan: RunPlan, kept: ScriptCase['kept']): ScriptCase {
     return { seed: plan.seed, kept, aimed: { plan, surveySeed: (this.#rounds as Rounds).surveySeed } };
+  }
+
+  #executeWithHosts(one: ScriptCase): Promise<ScriptRun> {
+    const execute = (hosts: ReadonlySet<string>): Promise<ScriptRun> => this.#execute({ ...one, hosts });
+    // The replay of a run with aimed faults repeats only the survey, so such a run must not add to the hosts.
+    if (one.aimed !== undefined) return execute(this.#hosts.names);
+    return this.#hosts.learnFrom(execute, ({ workers, failure }) => ({
+      hosts: workers?.run.servedHosts,
+      failure: failure && { error: failure.cause },
+    }));
   }
 
   /** Each run has a new subject, so that its verdict does not depend on what earlier runs have learned. */

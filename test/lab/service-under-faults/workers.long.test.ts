@@ -128,6 +128,29 @@ it('a served stream ends with its server, which then refuses connections', async
   expect(seen).toEqual(['terminated ECONNRESET', 'ECONNREFUSED']);
 });
 
+it('a worker that a slow server refuses is restarted, but a host that is never served is explained', async () => {
+  const test = (served: string) =>
+    serviceUnderFaults({
+      ...ROUND,
+      faults: ['crash'],
+      world: () => ({ answer: '' }),
+      async app(_cluster, { serve }) {
+        await sleep(1500);
+        serve(served, () => new Response('served'));
+      },
+      workers: [
+        async (_cluster, { world }) => {
+          world.answer = await (await fetch('http://api.example/')).text();
+        },
+      ],
+      eventually: (_state, { answer }) => answer === 'served',
+    });
+  expect(await test('api.example')).toMatchObject({ coverage: 1 });
+  await expect(test('other.example')).rejects.toThrow(
+    /fetch\(\) at workers.long.test.ts:\d+ cannot run .* call serve\(\) for its host/,
+  );
+});
+
 it.each([
   [{}],
   [{ workers: [] }],

@@ -41,24 +41,26 @@ export class OutsideWorld {
 
   readonly fetch: FetchRoute = (given, stub) => {
     const invocation = invocationOfFetch(given);
-    const prepare = this.#run.servedHosts.has(invocation.destination)
-      ? () => this.#prepareServed(given)
+    const prepare = this.#run.servedHosts.takes(invocation.destination as string)
+      ? (call: Call) => this.#prepareServed(given, call)
       : this.#run.fetchHandlerFor(given, stub, this.#world);
     if (prepare === null) return null;
     const [input, init] = given;
     const signal: AbortSignal | undefined = init?.signal ?? Object(input).signal;
     return this.#tracer.trace(invocation, (call) => {
       signal?.throwIfAborted();
-      return this.#send(call, prepare(), signal);
+      return this.#send(call, prepare(call), signal);
     });
   };
 
   /** Builds the request at once, as `fetch` does. The server does not notice that the caller has given up. */
-  #prepareServed([input, init]: FetchArguments): () => Promise<Response> {
+  #prepareServed([input, init]: FetchArguments, { site, destination }: Call): () => Promise<Response> {
     const run = this.#run;
     const request = new Request(input, { ...init, signal: null });
     const caller = { id: this.#tracer.instance, thread: this.#thread };
     return async () => {
+      // A server that has yet to start explains the caller's failure, as one that has crashed does.
+      if (!run.servedHosts.hasBeenServed(destination as string)) this.#failedAtMs.set(site, run.nowMs);
       const response = await run.servedHosts.answer(request, caller, run.providerThread);
       if (response.status >= 500 && run.hasHadFault) this.#failedAtMs.set(request.url, run.nowMs);
       return response;

@@ -28,18 +28,42 @@ const withoutDefaultPort = (host: string): string => host.replace(/:(80|443)$/, 
 
 /** The hosts whose requests the user's own processes answer, as if behind a load balancer. */
 export class ServedHosts {
+  /** The hosts whose requests were left to the option `fetch`, in the order of their latest requests. */
+  readonly passedOn = new Set<string>();
+  readonly #expected: ReadonlySet<string> | undefined;
   readonly #network: SimulatedNetwork;
   readonly #onBug: (error: unknown) => void;
   /** A host stays here when its last server has gone, and then refuses connections. */
   readonly #servers = new Map<string, Set<Server>>();
 
-  constructor(network: SimulatedNetwork, onBug: (error: unknown) => void) {
+  /** @param expected - The hosts that refuse connections until a process serves them. */
+  constructor(
+    network: SimulatedNetwork,
+    expected: ReadonlySet<string> | undefined,
+    onBug: (error: unknown) => void,
+  ) {
+    this.#expected = expected;
     this.#network = network;
     this.#onBug = onBug;
   }
 
-  has(host: string | undefined): boolean {
-    return host !== undefined && this.#servers.has(withoutDefaultPort(host));
+  /** The hosts for which a process of this run has called `serve`. */
+  get served(): Set<string> {
+    return new Set(this.#servers.keys());
+  }
+
+  hasBeenServed(host: string): boolean {
+    return this.#servers.has(withoutDefaultPort(host));
+  }
+
+  /** Returns whether a request to the host is for `answer`, and otherwise notes that it was passed on. */
+  takes(host: string): boolean {
+    const name = withoutDefaultPort(host);
+    if (this.#servers.has(name) || this.#expected?.has(name)) return true;
+    this.passedOn.delete(name);
+    // A relative URL, which a stub may accept, has no host.
+    if (name !== '') this.passedOn.add(name);
+    return false;
   }
 
   /** @throws TypeError */

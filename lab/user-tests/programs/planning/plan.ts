@@ -49,6 +49,8 @@ export interface RunPlan {
   readonly faults: readonly PlannedFault[];
   /** The run injects this scenario's timeline, and checks its `expect`. */
   readonly scenario?: Scenario;
+  /** The hosts that a process is expected to serve. See `KnownHosts`. */
+  readonly hosts?: ReadonlySet<string> | undefined;
 }
 
 /** Whether a fault begins before the outcome at which it aims. It is sure to meet that only as the first fault of a run that repeats the survey. */

@@ -1,7 +1,7 @@
 import net from 'node:net';
 import type { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';
 import type { Patches } from '../patches.ts';
-import { refuse } from './refusal.ts';
+import { type NotSimulated, refuse } from './refusal.ts';
 import { loadingThreads } from './threads.ts';
 
 export type FetchArguments = Parameters<typeof fetch>;
@@ -15,9 +15,11 @@ export const fetchRoutes = new WeakMap<SimulatedThread, FetchRoute>();
 /** The threads that run handlers and stubs of `fetch`. */
 export const providerThreads = new WeakSet<SimulatedThread>();
 
-const NO_HANDLER =
-  'Pass a handler as the option `fetch`, or call serve() for its host before the first request';
+const NO_HANDLER = 'Pass a handler as the option `fetch`, or let a process call serve() for its host';
 const DO_NOT_FORWARD = 'A handler or a stub of fetch must make the response itself';
+
+/** Whether a call of `fetch` was refused because nothing could answer it. */
+export const lacksHandler = ({ message }: NotSimulated): boolean => message.endsWith(NO_HANDLER);
 
 export function routeFetch(patches: Patches<SimulatedThread>): void {
   const isStub = !String(globalThis.fetch).includes('internal/deps/undici');

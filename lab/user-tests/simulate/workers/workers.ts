@@ -11,7 +11,7 @@ import type { Call } from '../../programs/calls.ts';
 import { namedCallerOf, type SimulatedCredential } from '../../programs/credential.ts';
 import { renderCalls } from '../../programs/explanation/calls-table.ts';
 import { describeFailure, headlineOf } from '../../programs/explanation/describe-failure.ts';
-import type { PlannedFault } from '../../programs/planning/plan.ts';
+import type { PlannedFault, RunPlan } from '../../programs/planning/plan.ts';
 import type { Survey } from '../../programs/planning/planner.ts';
 import type { Programs } from '../../programs/program-world.ts';
 import { type Check, Properties, SETTLING_MS } from '../../programs/properties.ts';
@@ -38,6 +38,7 @@ export interface WorkersParts {
   /** The faults that this run aims at the workers. */
   readonly planned: readonly PlannedFault[];
   readonly fetch: FetchHandler<unknown> | undefined;
+  readonly hosts: RunPlan['hosts'];
   /** The time of the simulation at which the script's clock showed the default date. */
   readonly midnightMs: number;
 }
@@ -62,12 +63,12 @@ export class Workers implements Programs {
   #beganAtMs = 0;
 
   constructor(parts: WorkersParts) {
-    const { cluster, faults, planned, fetch, midnightMs } = parts;
+    const { cluster, faults, planned, fetch, hosts, midnightMs } = parts;
     const { world } = cluster;
     const window = { epochMs: EPOCH_MS - midnightMs, fromMs: 0, toMs: Infinity };
     this.#parts = parts;
     this.run = new RunContext({
-      plan: { number: 0, seed: cluster.simulation.seed, window, faults: planned },
+      plan: { number: 0, seed: cluster.simulation.seed, window, faults: planned, hosts },
       network: world.network,
       ids: world.bootstrapIds,
       wiring: () => world.wiring,
