@@ -99,6 +99,8 @@ export class ScriptThread {
   /** The async context of the lab. A replica that a call starts must not inherit that of the script. */
   readonly #lab = new AsyncResource('KontikiLab');
   readonly #waits = new Set<Wait>();
+  /** The calls of `poll` that are in progress. */
+  readonly #polls = new Set<{ readonly untilMs: number }>();
   /** Each function finishes one pending computation in real time. These are no waits, because a logger's must change no run. */
   readonly #computations = new Set<() => void>();
   /** The script's stack for each error of a call. The error's own stack shows only the replica. */
@@ -266,6 +268,21 @@ export class ScriptThread {
     );
   }
 
+  /**
+   * Runs a loop of waits that gives up by itself after `withinMs`. Up to then, it counts as one long wait, so that only an
+   * endless series of such loops, or a step that overruns their time, counts as an endless loop.
+   */
+  async poll<Result>(withinMs: number, loop: () => Promise<Result>): Promise<Result> {
+    const poll = { untilMs: this.#nowMs + withinMs };
+    this.#activeMs += COUNTED_GAP_MS;
+    this.#polls.add(poll);
+    try {
+      return await loop();
+    } finally {
+      this.#polls.delete(poll);
+    }
+  }
+
   /** Delays an answer, inside the `work` of its wait. The delay is no sign that the script is stuck, or in a loop. */
   async holdUp(ms: number): Promise<void> {
     this.expectChangeIn(ms);
@@ -342,7 +359,8 @@ export class ScriptThread {
   #wake(isActivity = true): void {
     this.#watchdog.beat();
     const leastMs = this.#waits.size === 0 ? COUNTED_WAIT_MS : 0;
-    if (isActivity && !this.isSkipping)
+    const isPolling = this.#polls.values().some(({ untilMs }) => this.#nowMs <= untilMs);
+    if (isActivity && !this.isSkipping && !isPolling)
       this.#activeMs += Math.min(COUNTED_GAP_MS, Math.max(leastMs, this.#nowMs - this.#wokenAtMs));
     this.#wokenAtMs = this.#nowMs;
     this.#wokenInEvent = this.#simulation.events;

@@ -136,7 +136,9 @@ export class Workers implements Programs {
       'sleep',
     );
     thread.call(() => faults.healAll());
-    const hasPassed = await this.#properties.eventually(check, withinMs, (ms) => thread.sleep(ms));
+    const hasPassed = await thread.poll(withinMs, () =>
+      this.#properties.eventually(check, withinMs, (ms) => thread.sleep(ms)),
+    );
     if (!hasPassed) {
       this.#report(site);
       return new Promise(() => {});
