@@ -232,10 +232,14 @@ export class ScriptRun {
       () => hasAllVoters() && cluster.hasConverged(),
     );
     if (this.#hasLoad) cluster.clients.start();
-    if (this.#isTimelineDrawn) this.#faults.startDrawn(this.#scenario.timeline, this.drawn);
-    else this.#faults.start(this.#scenario.timeline);
-    const scripted = this.#scriptedCluster(clockOfNodes === null ? cluster.nowMs : 0);
-    this.#thread.start(() => script(scripted), clockOfNodes ?? newClock());
+    const startScript = (): void => {
+      const scripted = this.#scriptedCluster(clockOfNodes === null ? cluster.nowMs : 0);
+      this.#thread.start(() => script(scripted), clockOfNodes ?? newClock());
+    };
+    if (this.#isTimelineDrawn) {
+      this.#faults.startDrawn(this.#scenario.timeline, this.drawn);
+      startScript();
+    } else this.#faults.startScenario(this.#scenario, startScript);
     const isOver = (): boolean => {
       this.workers?.check();
       return this.#thread.isOver();

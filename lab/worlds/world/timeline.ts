@@ -64,6 +64,8 @@ export interface TimelineOptions {
   readonly burst?: (writes: number) => void;
   /** Called just before a fault is injected. */
   readonly onInject: (injected: FiredStep) => void;
+  /** Asked just before a fault is injected. A step that it refuses is missed. */
+  readonly refuses?: (step: TimelineStep) => boolean;
   /** Called when a fault has been injected, and again when it ends. */
   readonly onInjection?: ((injection: Injection) => void) | undefined;
   /**
@@ -263,15 +265,20 @@ export class Timeline {
     );
   }
 
+  #whyNotBegin(step: TimelineStep): string | null {
+    if (this.#withdrawn.has(step)) return 'was withdrawn';
+    // Nothing would heal a fault without a duration any more.
+    if (this.#isOver) return 'was never injected: the scenario ended before it could begin';
+    return this.#options.refuses?.(step) ? 'was refused' : null;
+  }
+
   #begin(step: TimelineStep, fault: InjectableFault): void {
     const { world, random, schedule, nowMs } = this.#options;
     this.#whenResolved(
       () => resolveTargets(fault, world, random),
       (targets) => {
-        if (this.#withdrawn.has(step)) return this.#miss(step, 'was withdrawn', 0);
-        // Nothing would heal a fault without a duration any more.
-        if (this.#isOver)
-          return this.#miss(step, 'was never injected: the scenario ended before it could begin', 0);
+        const obstacle = this.#whyNotBegin(step);
+        if (obstacle !== null) return this.#miss(step, obstacle, 0);
         const { on } = targets;
         const atMs = nowMs();
         this.#options.onInject({ step, on, atMs });

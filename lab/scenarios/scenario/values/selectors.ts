@@ -152,11 +152,18 @@ export function selectsWorkers({ fault }: Pick<TimelineStep, 'fault'>): boolean 
 
 /** Returns the number of workers that a step needs at least. */
 export function workersNeededBy({ fault }: Pick<TimelineStep, 'fault'>): number {
-  const needs = itemsIn(fault).map((item) => {
-    if (item.kind !== 'workers') return 0;
-    return item.id === undefined ? (item.count === 'all' ? 1 : item.count) : Number(item.id.slice(1));
-  });
-  return Math.max(0, ...needs);
+  return Math.max(0, ...selectorsIn(fault).map(workersNeededFor));
+}
+
+/** No worker is selected twice, so each random choice of a list needs workers that its other items have left. */
+function workersNeededFor(selector: Selector): number {
+  const items = itemsOf(selector).filter((item) => item.kind === 'workers');
+  const named = new Set(items.flatMap(({ id }) => (id === undefined ? [] : Number(id.slice(1)))));
+  const drawn = items.reduce(
+    (sum, { id, count }) => (id === undefined && count !== 'all' ? sum + count : sum),
+    0,
+  );
+  return Math.max(Math.min(items.length, 1), named.size + drawn, ...named);
 }
 
 /** Returns the groups of a service that the selectors of a step name with `leader of`. */
@@ -165,5 +172,9 @@ export function groupsIn({ fault }: Pick<TimelineStep, 'fault'>): string[] {
 }
 
 function itemsIn(fault: TimelineStep['fault']): Exclude<Selector, { kind: 'list' }>[] {
-  return Object.values(fault).flatMap((value) => (value?.kind === undefined ? [] : itemsOf(value)));
+  return selectorsIn(fault).flatMap((selector) => itemsOf(selector));
+}
+
+function selectorsIn(fault: TimelineStep['fault']): Selector[] {
+  return Object.values(fault).filter((value) => value?.kind !== undefined);
 }

@@ -27,12 +27,19 @@ export function parseStep(given: unknown, world: World): TimelineStep[] {
   const problems = problemsOf(written, world).filter((one) => data === undefined || !needsEarlierSteps(one));
   if (data === undefined || problems.length > 0) throw new InvalidOptions(problems.map(describeProblem));
   const { everyMs, times, ...step } = data;
-  const [needed, workers] = [workersNeededBy(step), world.workerIds?.length ?? 0];
-  if (step.atMs === 0 && needed > workers)
-    throw new InvalidOptions([
-      `inject: the step needs ${formatCounted(needed, 'worker')}, but the script has started ${workers}`,
-    ]);
+  const shortage = step.atMs === 0 && step.when === undefined ? describeMissingWorkers(step, world) : null;
+  if (shortage !== null) throw new InvalidOptions([`inject: the step ${shortage}`]);
   return Array.from({ length: times }, (_, at) => ({ ...step, atMs: step.atMs + at * everyMs, line: 1 }));
+}
+
+/** Returns the end of a sentence about a step that selects more workers than the script has started, or else null. */
+export function describeMissingWorkers(
+  step: Pick<TimelineStep, 'fault'>,
+  { workerIds = [] }: World,
+): string | null {
+  const needed = workersNeededBy(step);
+  if (needed <= workerIds.length) return null;
+  return `needs ${formatCounted(needed, 'worker')}, but the script has started ${workerIds.length}`;
 }
 
 function plainCopy(step: object): object {

@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
-import type { TimelineStep } from '../../../scenarios/scenario/scenario.ts';
+import type { Scenario, TimelineStep } from '../../../scenarios/scenario/scenario.ts';
+import { selectsWorkers } from '../../../scenarios/scenario/values/selectors.ts';
 import { healAll } from '../../../worlds/faults/active-fault.ts';
 import type { Link, World } from '../../../worlds/faults/world.ts';
 import type { Injection } from '../../../worlds/world/results/run-result.ts';
@@ -12,7 +13,7 @@ import type { ScriptThread } from '../script-thread.ts';
 import type { InjectedFault } from '../scripted-cluster.ts';
 import type { DrawnFaults } from './drawn-faults.ts';
 import type { FaultStep } from './fault-step.ts';
-import { parseStep } from './parse-step.ts';
+import { describeMissingWorkers, parseStep } from './parse-step.ts';
 
 /** The result of injecting a fault into a cluster that has ended. */
 export const NO_FAULT: InjectedFault = { on: [], heal: () => {} };
@@ -30,6 +31,8 @@ export class ScriptFaults {
   readonly #checkers: ScriptCheckers;
   readonly #targets = new Map<TimelineStep, readonly NodeId[]>();
   readonly #onBegun = new Map<TimelineStep, () => void>();
+  /** The words that name each step that the user has written, and the stack of its `inject`. */
+  readonly #origins = new Map<TimelineStep, { readonly name: string; readonly site?: object }>();
   readonly #cuts: Injection[] = [];
   /** The times at which faults are to begin or end. */
   readonly #plannedMs: number[] = [];
@@ -60,6 +63,7 @@ export class ScriptFaults {
         this.#onBegun.get(step)?.();
         thread.expectChangeIn(step.forMs ?? 0);
       },
+      refuses: (step) => this.#lacksWorkers(step),
       onMissed: () => {},
     });
   }
@@ -82,8 +86,23 @@ export class ScriptFaults {
     return this.#targets.has(step);
   }
 
-  /** Starts the timeline of the option `scenario`. */
-  start(steps: readonly TimelineStep[]): void {
+  /**
+   * Starts the timeline of the option `scenario`. A step on workers that is due at once waits until the script has reached its
+   * first `await`, because only the script can start them.
+   */
+  startScenario({ file, timeline }: Scenario, startScript: () => void): void {
+    for (const step of timeline)
+      this.#origins.set(step, { name: `the scenario's step at ${file}:${step.line}` });
+    const waiting = timeline.filter((step) => step.atMs === 0 && selectsWorkers(step));
+    this.#start(timeline.filter((step) => !waiting.includes(step)));
+    startScript();
+    if (waiting.length === 0) return;
+    this.#cluster.simulation.schedule(0, 'the first faults of the workers', () => {
+      if (this.#thread.isRunning) this.#start(waiting);
+    });
+  }
+
+  #start(steps: readonly TimelineStep[]): void {
     for (const step of steps) this.#heals.push(this.timeline.add(step));
   }
 
@@ -91,12 +110,13 @@ export class ScriptFaults {
   startDrawn(steps: readonly TimelineStep[], drawn: DrawnFaults): void {
     for (const [number, step] of steps.entries())
       this.#onBegun.set(step, () => drawn.onBegun('timed', number));
-    this.start(steps.filter((_, number) => drawn.allows('timed', number)));
+    this.#start(steps.filter((_, number) => drawn.allows('timed', number)));
   }
 
   inject(given: FaultStep): InjectedFault {
     const steps = parseStep(given, this.#world);
     const [text, site] = [printBriefly(given), captureStack()];
+    for (const step of steps) this.#origins.set(step, { name: `the fault ${text}`, site });
     this.#checkers.allowFor(steps);
     const end = healAll(steps.map((step) => this.timeline.add(step)));
     this.#thread.expectChangeIn(steps.at(-1)?.atMs ?? 0);
@@ -138,6 +158,16 @@ export class ScriptFaults {
 
   healAll(): void {
     for (const heal of this.#heals) heal();
+  }
+
+  /** The parser refuses a step that needs more nodes than there are. The number of workers is known only when it is due. */
+  #lacksWorkers(step: TimelineStep): boolean {
+    const origin = this.#origins.get(step);
+    const shortage = describeMissingWorkers(step, this.#world);
+    if (origin === undefined || shortage === null) return false;
+    const message = `${origin.name} ${shortage} when it is due. Call cluster.worker() before that, or change the step`;
+    this.#thread.fail({ message, site: origin.site });
+    return true;
   }
 }
 
