@@ -95,6 +95,22 @@ export function isCalledByPackage(site: object): boolean {
   return externalFramesOf(site)[0]?.path.includes('node_modules') === true;
 }
 
+/**
+ * Takes the stack of a promise hook, and returns how the application's own code has derived that promise from another. Returns
+ * null if other code has, such as a package or `Promise.race`, because its callback need not run any of the application's.
+ */
+export function waitingMethodOf(site: object): 'await' | 'then' | 'catch' | 'finally' | null {
+  let method: ReturnType<typeof waitingMethodOf> = 'await';
+  const { stack } = Object(site);
+  for (const [, frame = ''] of String(stack).matchAll(/^\s+at (.*)$/gm)) {
+    if (frame.includes('node:internal/promise_hooks')) continue;
+    const builtIn = /^\w+\.(then|catch|finally) \(<anonymous>\)$/.exec(frame)?.[1];
+    if (builtIn === undefined) return ownLineOf({ stack: ` at ${frame}` }) === null ? null : method;
+    method = builtIn as 'then' | 'catch' | 'finally';
+  }
+  return null;
+}
+
 /** This avoids the formatting and the source maps, which would be too slow for every call. */
 function sitesAbove(callee: Callee, framesMax: number): NodeJS.CallSite[] {
   const { prepareStackTrace } = Error;

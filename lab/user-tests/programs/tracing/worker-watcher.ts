@@ -32,11 +32,16 @@ export class WorkerWatcher implements ThreadWatcher {
     };
   }
 
-  /** JavaScript cannot withhold the continuation of a promise that other code settles. It shows when it makes the next promise. */
+  /** A package that has waited for the worker can call its code, which shows when that makes a promise. */
   onContinuation(): void {
     if (this.#thread.alive || applicationFrames({ isSynchronous: true }) === '') return;
     // The frames of the hook would use up the usual length of a stack.
-    const error = Object.assign(new Error(WOKEN), { stack: Object(captureStack()).stack });
+    this.onWoken(captureStack());
+  }
+
+  /** JavaScript cannot withhold the continuation of a promise that other code settles. */
+  onWoken(site: object): void {
+    const error = Object.assign(new Error(WOKEN), { stack: Object(site).stack });
     this.#run.fail(`${this.#id} ran after its process had died`, error);
   }
 

@@ -8,6 +8,7 @@ import { POOL_BYTES, uuid } from '../randomness.ts';
 import { RealWork } from '../real-work.ts';
 import { type Layer, withSandbox } from '../sandbox.ts';
 import { countContinuation, countLooksAtSignals, throwIfBusy } from './busy-loops.ts';
+import { watchContinuations } from './continuations.ts';
 import { routeFetch } from './fetch.ts';
 import { confineListeners } from './listeners.ts';
 import { refuseRealEffects } from './real-effects.ts';
@@ -30,7 +31,14 @@ export function enterThread<Result>(thread: SimulatedThread, callback: () => Res
 }
 
 const guardThreads: Layer = (patches) => {
-  for (const guard of [routeFetch, refuseRealEffects, confineListeners, allowOutput, countLooksAtSignals])
+  for (const guard of [
+    routeFetch,
+    refuseRealEffects,
+    confineListeners,
+    allowOutput,
+    countLooksAtSignals,
+    watchContinuations,
+  ])
     guard(patches.for(currentThread));
 };
 

@@ -15,6 +15,8 @@ export interface ThreadWatcher {
   timerClock(): TimerClock;
   /** Called with each new promise, microtask and `nextTick`. */
   onContinuation(): void;
+  /** Called when a promise continues the user's code after the thread has died, with the stack at which that code waited. */
+  onWoken(site: object): void;
 }
 
 export const threadWatchers = new WeakMap<SimulatedThread, ThreadWatcher>();
