@@ -4,9 +4,15 @@ import * as fc from 'fast-check';
 import { xorshift128plus } from 'pure-rand/generator/xorshift128plus';
 import { InvalidOptions } from '../../../src/common/errors.ts';
 import { formatCount } from '../../../src/tooling/quantities.ts';
+import { withTimeLimit } from './time-limit.ts';
 
 /** One input may use this many random numbers, which take about a second. A filter that rejects every value would draw for ever. */
 const NUMBERS_MAX = 10_000_000;
+/** The filter of a constant draws no number, so only time shows its loop. Such a limit is costly, so only the first values have it. */
+const [VALUE_MS_MAX, TIMED_VALUES] = [5000, 32];
+
+/** The number of values that each arbitrary has made, up to `TIMED_VALUES`. */
+const timedValues = new WeakMap<object, number>();
 
 /** Returns the number that an input gets, given its range as text, the count of its earlier numbers from that range, and the random one. */
 export type Steering = (range: string, occurrence: number, drawn: number) => number;
@@ -26,7 +32,13 @@ export class Source extends fc.Random {
     option = 'commands or queries',
   ): fc.Value<Value> {
     [this.#option, this.#count] = [option, 0];
-    return arbitrary.generate(this, biasFactor);
+    const timed = timedValues.get(arbitrary) ?? 0;
+    if (timed === TIMED_VALUES) return arbitrary.generate(this, biasFactor);
+    timedValues.set(arbitrary, timed + 1);
+    return (
+      withTimeLimit(VALUE_MS_MAX, () => arbitrary.generate(this, biasFactor)) ??
+      this.#refuse(`in ${VALUE_MS_MAX / 1000} s`)
+    );
   }
 
   /** Like `draw`, for the input of a definition's call. */
@@ -58,10 +70,13 @@ export class Source extends fc.Random {
 
   #countNumber(): void {
     this.#count += 1;
-    if (this.#count > NUMBERS_MAX)
-      throw new InvalidOptions([
-        `${this.#option}: the arbitrary made no value from ${formatCount(NUMBERS_MAX)} random numbers. Look for a filter that rejects every value`,
-      ]);
+    if (this.#count > NUMBERS_MAX) this.#refuse(`from ${formatCount(NUMBERS_MAX)} random numbers`);
+  }
+
+  #refuse(limit: string): never {
+    throw new InvalidOptions([
+      `${this.#option}: the arbitrary made no value ${limit}. Look for a filter that rejects every value`,
+    ]);
   }
 }
 

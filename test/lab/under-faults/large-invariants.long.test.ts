@@ -113,3 +113,17 @@ it('a filter that rejects every value is refused with the name of its option', a
     /queries: .* Look for a filter/,
   );
 });
+
+it('a filter that draws no number and rejects every value is refused, but a slow arbitrary is not', async () => {
+  const stateMachine = defineStateMachine({ tables: {}, commands: { add() {} } });
+  const test = (add: fc.Arbitrary<unknown>) => underFaults({ stateMachine, commands: { add }, runs: 0 });
+  await expect(test(fc.option(fc.constant(1).filter(() => false)))).rejects.toThrow(
+    /commands\.add: the arbitrary made no value in 5 s. Look for a filter/,
+  );
+  const waitsMs = [1000];
+  await test(
+    fc
+      .constant(1)
+      .map(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, waitsMs.pop() ?? 0)),
+  );
+});
