@@ -4,7 +4,7 @@ import type { FaultName } from '../../search/vocabulary.ts';
 
 export type Edge = 'before' | 'during' | 'after';
 
-/** A particular form of a fault of a request, or the direction in which a clock is set. */
+/** A particular form of a fault of a request, or the direction in which a clock is set. A stall with `back` comes with that wrong date. */
 export type Variant = RequestVariant | 'ahead' | 'back';
 
 /** A step of a scenario, before its details are drawn. */
@@ -28,6 +28,8 @@ export interface PlannedFault {
       }
     | { readonly atMs: number };
   readonly forMs: number;
+  /** Set for the wrong date that comes with a stall. That does not try the wrong date alone, so it covers no target. */
+  readonly isCompanion?: boolean;
 }
 
 /** The date at which a run starts, and the part of the run in which faults may begin. */
@@ -65,6 +67,8 @@ export const nameOf = (
 ): string => [...injection, outcome, site].join();
 
 /** Names the target that a fault covers. */
-export function targetOf({ kind, variant, trigger }: PlannedFault): string {
-  return 'site' in trigger ? nameOf(trigger.site, [kind, trigger.edge, variant], trigger.outcome) : '';
+export function targetOf({ kind, variant, trigger, isCompanion }: PlannedFault): string {
+  return 'site' in trigger && !isCompanion
+    ? nameOf(trigger.site, [kind, trigger.edge, variant], trigger.outcome)
+    : '';
 }

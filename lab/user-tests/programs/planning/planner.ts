@@ -9,7 +9,16 @@ import { pick, type SimulatedRandom } from '../../../worlds/world/simulated/engi
 import type { FaultName } from '../../search/vocabulary.ts';
 import type { Call } from '../calls.ts';
 import { type Edge, nameOf, needsSurveySeed, type PlannedFault, type RunPlan, type Window } from './plan.ts';
-import { isRequestFault, kindsFor, namesFor, suits, type Target, targetsAt } from './targets.ts';
+import {
+  isRequestFault,
+  kindsFor,
+  namesFor,
+  STALLS,
+  suits,
+  type Target,
+  takesWrongDate,
+  targetsAt,
+} from './targets.ts';
 
 export interface Survey {
   readonly window: Window;
@@ -31,8 +40,6 @@ const SERIES_FAULTS = 4;
 /** These are multiples of `outlastMs`: the time between two faults of a series, and the most that follows the last. */
 const SERIES_SPACING = 2;
 const SERIES_TAIL = 4;
-/** These faults take a lease from an instance, but leave it its memory. */
-const STALLS: readonly FaultName[] = ['pause', 'blocked-event-loop', 'partition'];
 
 /** These faults end a process. */
 const RESTARTS: readonly FaultName[] = ['crash', 'close'];
@@ -95,8 +102,8 @@ export class Planner {
       this.#typical.length > 0 && toMs + SERIES_TAIL * outlastMs < (window.limitMs ?? Infinity);
     const random = this.#random.stream(`combined ${run}`);
     if (!hasSeries || run % 2 === 0)
-      return { window, faults: this.#withWrongDates(random, this.#pair(hasSeries ? run / 2 : run)) };
-    const faults = this.#withWrongDates(random, this.#series((run - 1) / 2, spacingMs));
+      return { window, faults: this.#drawWrongDates(random, this.#pair(hasSeries ? run / 2 : run)) };
+    const faults = this.#drawWrongDates(random, this.#series((run - 1) / 2, spacingMs));
     return { window: { ...window, toMs }, faults };
   }
 
@@ -144,16 +151,15 @@ export class Planner {
     const first = targets[0] as Target;
     if (isMakeUp) {
       const fault = this.#faultFor(random, first);
-      return [{ ...fault, id: 0, trigger: { ...fault.trigger, ordinal: (first.calls[0] as Call).ordinal } }];
+      return withWrongDates([
+        { ...fault, id: 0, trigger: { ...fault.trigger, ordinal: (first.calls[0] as Call).ordinal } },
+      ]);
     }
     const together = from < this.#typical.length ? 1 : OTHERS_PER_RUN;
     const faults = this.#survey.isSpread
       ? this.#spread(random, targets, together)
       : targets.slice(0, together).map((target) => this.#faultFor(random, target));
-    return this.#withWrongDates(
-      random,
-      faults.map((fault, id) => ({ ...fault, id })),
-    );
+    return withWrongDates(faults.map((fault, id) => ({ ...fault, id })));
   }
 
   /**
@@ -190,32 +196,16 @@ export class Planner {
     return faults;
   }
 
-  /**
-   * Sets the date back during half of the stalls of workers. A wrong date alone seldom does harm, but with a stall it lets a
-   * worker believe in a lease that has expired.
-   */
-  #withWrongDates(random: SimulatedRandom, faults: readonly PlannedFault[]): PlannedFault[] {
-    const isOfWorker = ({ trigger }: PlannedFault): boolean =>
-      'site' in trigger && this.#callsBySite.get(trigger.site)?.[0]?.victim === 'worker';
-    const companions = faults
-      .filter(
-        (fault) =>
-          this.#wanted.includes('clock') &&
-          STALLS.includes(fault.kind) &&
-          isOfWorker(fault) &&
-          random.chance(500),
-      )
-      .map(
-        ({ trigger, forMs }, at): PlannedFault => ({
-          id: faults.length + at,
-          kind: 'clock',
-          name: 'clock',
-          variant: 'back',
-          trigger,
-          forMs: forMs + WRONG_DATE_TAIL_MS,
-        }),
-      );
-    return [...faults, ...companions];
+  /** Sets the date back during half of the stalls of workers. */
+  #drawWrongDates(random: SimulatedRandom, faults: readonly PlannedFault[]): PlannedFault[] {
+    const mayHaveOne = ({ kind, trigger }: PlannedFault): boolean =>
+      'site' in trigger &&
+      takesWrongDate(kind, this.#wanted, this.#callsBySite.get(trigger.site)?.[0] as Call);
+    return withWrongDates(
+      faults.map((fault) =>
+        mayHaveOne(fault) && random.chance(500) ? { ...fault, variant: 'back' } : fault,
+      ),
+    );
   }
 
   #faultFor(
@@ -282,6 +272,24 @@ export class Planner {
   #long(random: SimulatedRandom): number {
     return Math.round((this.#survey.outlastMs * random.integer(130, 190)) / 100);
   }
+}
+
+/** Adds the fault of the clock for each stall that comes with a wrong date. The two share their trigger, and so begin together. */
+function withWrongDates(faults: readonly PlannedFault[]): PlannedFault[] {
+  const companions = faults
+    .filter(({ kind, variant }) => STALLS.includes(kind) && variant === 'back')
+    .map(
+      ({ trigger, forMs }, at): PlannedFault => ({
+        id: faults.length + at,
+        kind: 'clock',
+        name: 'clock',
+        variant: 'back',
+        trigger,
+        forMs: forMs + WRONG_DATE_TAIL_MS,
+        isCompanion: true,
+      }),
+    );
+  return [...faults, ...companions];
 }
 
 /** Heavier items tend to come first. */

@@ -21,6 +21,14 @@ const REQUEST_FAULTS: readonly FaultName[] = ['outage', 'slow-request', 'error-r
 /** Whether only a request to the outside can have this kind of fault. */
 export const isRequestFault = (kind: FaultName): boolean => REQUEST_FAULTS.includes(kind);
 
+/** These faults take a lease from a process, but leave it its memory. */
+export const STALLS: readonly FaultName[] = ['pause', 'blocked-event-loop', 'partition'];
+
+/** Whether a fault may come with a date that is set back, which lets a worker believe in a lease that has expired. */
+export function takesWrongDate(kind: FaultName, wanted: readonly FaultName[], { victim }: Call): boolean {
+  return victim === 'worker' && STALLS.includes(kind) && wanted.includes('clock');
+}
+
 /** These faults have no targets of their own, which would make a round longer. They take a third of the turns of a similar one. */
 const STAND_INS: Readonly<Partial<Record<FaultName, FaultName>>> = { crash: 'power-cut', disk: 'slow-disk' };
 
@@ -179,9 +187,13 @@ export function targetsAt(
   const isPossible = ({ injection: [kind, edge], calls: [first] }: Target): boolean =>
     !hitsAnswer(kind, edge) || wasAnswered(first as Call);
   const [typical, others] = injectionsAt(call, outcomes.size > 1);
+  // A wrong date can also hide the harm of a stall, so the stall with it and the stall without it are two targets.
+  const withWrongDates = typical
+    .filter(([kind]) => takesWrongDate(kind, wanted, call))
+    .map(([kind, edge]): Injection => [kind, edge, 'back']);
   return {
     typical: typical.flatMap(targetsOf).filter(isPossible),
-    others: others.flatMap(targetsOf).filter(isPossible),
+    others: [...others, ...withWrongDates].flatMap(targetsOf).filter(isPossible),
   };
 }
 
