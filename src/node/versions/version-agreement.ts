@@ -432,8 +432,9 @@ export class VersionAgreement implements BootService {
       const error = failure === null ? tooSlow(poll, tookMs, waitMs) : trialFailed(poll, failure.error);
       const calls = this.#callsFor(poll);
       this.#parts.versions.failedTrial = { version, message: error.message };
-      // Space can appear without a deploy. A trial holds all writes, so it is repeated for at most 1% of the time.
-      if (codeOf(failure?.error) === 'SQLITE_FULL')
+      // Space can appear, and other members can be updated, while this leader runs. A trial holds all writes, so it is
+      // repeated for at most 1% of the time.
+      if (/^SQLITE_(FULL|BUSY)$/.test(String(codeOf(failure?.error))))
         this.#retryTimer.start(Math.max(RETRY_MS_MIN, 100 * tookMs), () => {
           this.#parts.versions.failedTrial = NO_FAILED_TRIAL;
           this.#actions.schedule(this);

@@ -10,7 +10,7 @@ import type { WriterHooks } from './writer-hooks.ts';
 
 /**
  * Finds out which of this member's SQL functions another member lacks. That member would refuse a command that calls
- * one, while this member applies it.
+ * one, while this member applies it. The date rules of a version of SQLite count as functions (`changed-dates.ts`).
  *
  * A member that is down reports nothing, and must not stop the use of every function. So each member confirms a function
  * once it has seen all members report it, and silence counts only against the unconfirmed ones.
@@ -45,16 +45,20 @@ export class SharedFunctions implements BootService {
   }
 
   /** See `WriterHost.lackingFunctions`. */
-  lacking(): Map<string, string> {
+  lacking(among: readonly string[] = this.#functions.all): Map<string, string> {
     const lacking = new Map<string, string>();
-    for (const peer of this.#peers()) for (const name of this.#lackingOn(peer)) lacking.set(name, peer.id);
+    for (const peer of this.#peers())
+      for (const name of this.#lackingOn(peer, among)) lacking.set(name, peer.id);
     return lacking;
   }
 
-  #lackingOn(peer: MemberId): readonly string[] {
+  #lackingOn(peer: MemberId, among: readonly string[]): readonly string[] {
     const reported = this.#negotiation.reportOf(peer)?.features;
-    if (reported === undefined) return this.#functions.unconfirmed;
-    return this.#functions.all.filter((name) => !reported.has(this.#features.get(name) ?? ''));
+    if (reported === undefined) return this.#functions.unconfirmed.filter((name) => among.includes(name));
+    return among.filter((name) => {
+      const feature = this.#features.get(name);
+      return feature !== undefined && !reported.has(feature);
+    });
   }
 
   #confirm(): void {

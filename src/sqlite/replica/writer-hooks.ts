@@ -22,7 +22,7 @@ export interface WriterHooks extends CommandProcess {
   /** The names of the functions that commands can call on this member. They are known once the state machine is open. */
   readonly functions: {
     readonly all: readonly string[];
-    /** The user's functions that this member has never seen all members report. */
+    /** The user's functions and the date rules that this member has never seen all members report. */
     readonly unconfirmed: readonly string[];
     confirm(names: readonly string[]): void;
   };
@@ -38,8 +38,12 @@ export interface WriterHost extends RoomSource {
   announceCommit(): void;
   /** During `apply`, yields the commands that probably follow at once. A session may yet find one to be a duplicate. */
   upcoming(): Iterable<PlacedCommand>;
-  /** Maps each function that a command must not call to a member that has not reported it. */
-  lackingFunctions(): ReadonlyMap<string, string>;
+  /**
+   * Maps each function that a command must not call to a member that has not reported it.
+   *
+   * @param among - Limits the search to these names.
+   */
+  lackingFunctions(among?: readonly string[]): ReadonlyMap<string, string>;
   /** Whether a command waits for its trial, or an entry of the log has not been applied. */
   hasUnappliedCommands(): boolean;
   /** Reads the clock from which a leader's stamps take their time. */

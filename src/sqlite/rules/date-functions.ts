@@ -2,6 +2,7 @@ import { types } from 'node:util';
 import { CommandRefused } from '../../common/errors.ts';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import { type DriverConnection, type DriverStatement, type DriverValue, prepare } from '../base/driver.ts';
+import type { ChangedDates } from './changed-dates.ts';
 
 export const DATE_FUNCTIONS = ['date', 'time', 'datetime', 'julianday', 'unixepoch', 'strftime', 'timediff'];
 
@@ -14,12 +15,15 @@ export function dateFunction(
   unchanged: DriverConnection,
   name: string,
   now: () => string | null,
+  changed: ChangedDates,
 ): (...values: DriverValue[]) => DriverValue {
   const byArity = new Map<number, DriverStatement>();
   const format = UNIX_TIME_FORMATS[name];
   return (...values) => {
     if (format !== undefined && isPlainUnixTime(values)) return format(Number(values[0]));
-    resolveKeywords(name, values, now);
+    const words = values.slice(firstTimeOf(name)).map(keywordOf);
+    resolveKeywords(name, values, words, now);
+    changed.check(name, words);
     let statement = byArity.get(values.length);
     if (statement === undefined) {
       statement = prepare(unchanged, `SELECT ${name}(${values.map(() => '?').join()}) AS value`);
@@ -29,10 +33,16 @@ export function dateFunction(
   };
 }
 
+const firstTimeOf = (name: string): number => (name === 'strftime' ? 1 : 0);
+
 /** Puts the current time into the arguments that ask for it. @throws CommandRefused for a time zone. */
-function resolveKeywords(name: string, values: DriverValue[], now: () => string | null): void {
-  const first = name === 'strftime' ? 1 : 0;
-  const words = values.slice(first).map(keywordOf);
+function resolveKeywords(
+  name: string,
+  values: DriverValue[],
+  words: readonly string[],
+  now: () => string | null,
+): void {
+  const first = firstTimeOf(name);
   if (words.length === 0) values.push(now() ?? refuseCall(`${name}() without a time`));
   for (const [at, word] of (name === 'timediff' ? words : words.slice(0, 1)).entries()) {
     if (word !== 'now' && word !== 'subsec' && word !== 'subsecond') continue;

@@ -9,6 +9,7 @@ import {
   prepare,
   quoteName,
 } from '../base/driver.ts';
+import { ChangedDates } from './changed-dates.ts';
 import { DATE_FUNCTIONS, dateFunction, refuseCall } from './date-functions.ts';
 
 /**
@@ -19,6 +20,7 @@ export const ROWID_MAX = 2n ** 63n - 2n ** 40n;
 
 /** Removes the sources of nondeterminism that the SQL text does not show from the connection of the commands. */
 export class Determinism {
+  readonly changedDates = new ChangedDates();
   readonly #connection: DriverConnection;
   readonly #resets: readonly DriverStatement[];
   #guardCount = 0;
@@ -58,7 +60,7 @@ export class Determinism {
         connection,
         name,
         { deterministic: true, arity },
-        dateFunction(unchanged, name, () => this.#nowFor(name)),
+        dateFunction(unchanged, name, () => this.#nowFor(name), this.changedDates),
       );
     }
     connection.exec('CREATE TEMP TABLE kontiki_reset (unused)');

@@ -13,6 +13,7 @@ import {
 import type { WalDatabase } from '../files/wal-database.ts';
 import { FirstRules, whyNotInCommand } from '../legacy/rules/first-rules.ts';
 import { CascadingDrops } from '../rules/cascading-drops.ts';
+import type { ChangedDates } from '../rules/changed-dates.ts';
 import { Determinism } from '../rules/determinism.ts';
 import { SecondRules } from '../rules/second-rules.ts';
 import { queryRunner, SqlRunner } from '../rules/sql-runner.ts';
@@ -148,6 +149,10 @@ export class OpenState {
   /** Counts the random values that commands have drawn. */
   get draws(): number {
     return this.#determinism.drawsTotal;
+  }
+
+  get changedDates(): ChangedDates {
+    return this.#determinism.changedDates;
   }
 
   get commands(): SqlRunner {

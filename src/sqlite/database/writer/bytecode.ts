@@ -1,5 +1,7 @@
 // Inspects what SQLite compiles a statement to. Unlike a query plan, the bytecode shows triggers, defaults and functions.
 import { type Connect, type DriverConnection, prepare } from '../../base/driver.ts';
+import { dateRulesOf } from '../../rules/changed-dates.ts';
+import { DATE_FUNCTIONS } from '../../rules/date-functions.ts';
 import { isSymbol, isWord, type ParsedStatement, statementsOf, type Token } from '../../rules/sql-text.ts';
 import { kindOf } from '../../rules/statement-rules.ts';
 import { isLight } from './small-writes.ts';
@@ -14,7 +16,10 @@ interface Instruction {
 
 export interface FunctionNames {
   readonly all: readonly string[];
-  /** The functions that the driver's module defines. Both lists also have each of its overloads, as in `slug/2`. */
+  /**
+   * The functions that the driver's module defines. Both lists also have each of its overloads, as in `slug/2`, and the
+   * date rules of its version of SQLite.
+   */
   readonly own: readonly string[];
 }
 
@@ -43,7 +48,8 @@ export function functionsOf(connect: Connect): FunctionNames {
     const rows = prepare(connection, list).all();
     const own = rows
       .filter(({ name, builtin }) => builtin === 0n && !EXTENSION_FUNCTIONS.test(String(name)))
-      .flatMap(({ name, narg }) => [String(name), `${name}/${narg}`]);
+      .flatMap(({ name, narg }) => [String(name), `${name}/${narg}`])
+      .concat(dateRulesOf(String(prepare(connection, 'SELECT sqlite_version() AS version').get()?.version)));
     return { all: [...new Set([...rows.map(({ name }) => String(name)), ...own])], own: [...new Set(own)] };
   } finally {
     connection.close();
@@ -89,6 +95,10 @@ export function functionsCalledBy(connection: DriverConnection, script: string):
     for (const name of callsIn(statement.tokens)) names.add(name);
   }
   return [...names];
+}
+
+export function callsDateFunction(connection: DriverConnection, script: string): boolean {
+  return functionsCalledBy(connection, script).some((name) => DATE_FUNCTIONS.includes(name));
 }
 
 /** Without subqueries and joins, no two loops are nested. */

@@ -2,6 +2,7 @@ import type { Clock } from '../../../platform/clock.ts';
 import type { WorkLimits } from '../../../platform/processes.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
 import type { Candidate, TrialVerdict, WriterHost } from '../../replica/writer-hooks.ts';
+import { DATE_RULES, datesDiffer } from '../../rules/changed-dates.ts';
 import { decodeCommand } from '../commands/commands.ts';
 import { TRIAL_SHARE } from '../commands/options.ts';
 import type { WriteLock } from '../commands/write-lock.ts';
@@ -48,6 +49,8 @@ export class WriteTrials {
   readonly #parts: TrialParts;
   readonly #clock: Pick<Clock, 'now'>;
   #deaths = 0;
+  /** Whether `small` may have a statement that calls a date function. Trials add none while the members' dates differ. */
+  #mayHaveDates = false;
 
   constructor(parts: TrialParts, clock: Pick<Clock, 'now'>) {
     this.#clock = clock;
@@ -57,6 +60,10 @@ export class WriteTrials {
   needsNoTrial(value: unknown, bytes: number): boolean {
     const command = decodeCommand(value);
     if (command?.kind !== 'run') return true;
+    if (this.#mayHaveDates && this.#parts.host?.lackingFunctions(DATE_RULES).size) {
+      this.small.clear();
+      this.#mayHaveDates = false;
+    }
     return (
       isSmall(command.sql, bytes, (sql) => this.small.get(sql)) &&
       this.#parts.host?.admitsUntried(bytes) !== false
@@ -109,6 +116,7 @@ export class WriteTrials {
     // The commands are about to be appended, so a verdict on the old schema is void from now on.
     if (!summary?.weights) this.small.clear();
     for (const [sql, weight] of summary?.weights ?? []) this.small.set(sql, weight);
+    this.#mayHaveDates ||= !datesDiffer(lacking);
     if (summary !== null) this.#deaths = 0;
     const usesSeed = summary?.usesSeed ?? true;
     for (const [passed, outcome] of (await tries).entries()) {

@@ -14,6 +14,7 @@ import { type Connect, type DriverStatement, prepare } from '../../base/driver.t
 import { listOf } from '../../migrations/steps/folder.ts';
 import { labelOf, type StepList } from '../../migrations/steps/steps.ts';
 import { WRITER_RESTARTED } from '../../replica/writer-hooks.ts';
+import { datesDiffer } from '../../rules/changed-dates.ts';
 import { FORMATS } from '../../state/library-state.ts';
 import { keepsLock, statementsIn, type Work } from '../commands/commands.ts';
 import type { Failure, WireStatement } from '../protocol/protocol.ts';
@@ -24,7 +25,13 @@ import { NoRoom } from '../space/no-room.ts';
 import { OwnSpace, type SpaceSettings, type VacuumEvent, type WriterUsage } from '../space/own-space.ts';
 import { TrialSpace, type WriteLimits } from '../space/trial-space.ts';
 import type { SnapshotProgress } from '../space/wal-space.ts';
-import { type FunctionNames, functionsCalledBy, functionsOf, weightOf } from './bytecode.ts';
+import {
+  callsDateFunction,
+  type FunctionNames,
+  functionsCalledBy,
+  functionsOf,
+  weightOf,
+} from './bytecode.ts';
 import { DirectAdmission, type Permit } from './direct-admission.ts';
 import { unpackError } from './messages.ts';
 import { type Engine, type Outcome, runWork } from './run-work.ts';
@@ -66,7 +73,7 @@ export interface WriterStatus {
 
 export interface TrialSettings {
   readonly limits: WriteLimits;
-  /** Maps the functions that must not be called to a member that lacks them. */
+  /** Maps the functions and the date rules that must not be used to a member that lacks them. */
   readonly lacking: ReadonlyMap<string, string>;
 }
 
@@ -278,11 +285,11 @@ export class Writer {
     const failure = this.#platform.limited(limits, () => {
       const found =
         this.#whyLacking(texts, lacking) ??
-        this.#whyHarmful(work, texts, limits, (thrown) => {
+        this.#whyHarmful(work, texts, { limits, lacking }, (thrown) => {
           error = thrown;
         });
       for (const text of found === null ? texts.slice(0, WEIGHED_MAX) : []) {
-        const weight = returnsStoredValues(text) ? null : this.#weigh(text);
+        const weight = this.#weightWithoutTrial(text, lacking);
         if (weight !== null) trial.weights.set(text, weight);
       }
       return found;
@@ -413,21 +420,35 @@ export class Writer {
     return this.#small.get(sql) ?? null;
   };
 
+  /** Returns null if the statement needs a trial each time, because its next values could be harmful. */
+  #weightWithoutTrial(sql: string, lacking: TrialSettings['lacking']): number | null {
+    const weight = returnsStoredValues(sql) ? null : this.#weigh(sql);
+    if (weight === null || !datesDiffer(lacking)) return weight;
+    return callsDateFunction(this.#engine.state.database.writer, sql) ? null : weight;
+  }
+
   #whyHarmful(
     work: Work,
     texts: readonly string[],
-    { room, resultWeightMax }: WriteLimits,
+    { limits: { room, resultWeightMax }, lacking }: TrialSettings,
     onError: (error: unknown) => void,
   ): Failure | null {
     try {
+      const { drops, changedDates } = this.#engine.state;
       let missing: Failure | null = null;
       const run = (): Outcome =>
         runWork(this.#engine, work, (failure) => {
           missing ??= refusalOfMissingFunction(failure);
         });
       const outcome = this.#trialSpace.within(room, { kind: 'command', texts }, () =>
-        this.#engine.state.drops.refuseIn(run),
+        changedDates.refuseIn(lacking, () => drops.refuseIn(run)),
       );
+      // A transaction that has caught the failure of this statement is refused too, because `OR FAIL` keeps some rows.
+      if (changedDates.refusal !== null)
+        return {
+          ...(!Array.isArray(outcome) && failureOf(unpackError(outcome))),
+          ...refusal('ERROR', changedDates.refusal),
+        };
       // The rest of the trial would run the successors of a failed commit, which the replicas will not do.
       if (!Array.isArray(outcome) && keepsLock(work.sql)) return missing ?? failureOf(unpackError(outcome));
       return missing ?? (Array.isArray(outcome) ? refusalOfSize(outcome, resultWeightMax) : null);
@@ -463,10 +484,23 @@ export class Writer {
       lacking,
     );
     if (failure !== null) throw new Error(failure.message);
-    this.#platform.limited(limits, () => this.#trialSpace.estimate(limits.room, trial));
+    const checked = (): T => this.#withSharedDates(lacking, trial);
+    this.#platform.limited(limits, () => this.#trialSpace.estimate(limits.room, checked));
     return this.#platform.limited(limits, () =>
-      this.#trialSpace.within(limits.room, { kind: 'migration' }, trial),
+      this.#trialSpace.within(limits.room, { kind: 'migration' }, checked),
     );
+  }
+
+  /** The code `SQLITE_BUSY` makes the leader repeat the trial, which passes once the members are updated. */
+  #withSharedDates<T>(lacking: TrialSettings['lacking'], trial: () => T): T {
+    const { changedDates } = this.#engine.state;
+    try {
+      return changedDates.refuseIn(lacking, trial);
+    } catch (error) {
+      const message = messageOf(error);
+      if (changedDates.refusal === null || !message.includes(changedDates.refusal)) throw error;
+      throw Object.assign(new Error(message), { code: 'SQLITE_BUSY' });
+    }
   }
 
   #storedLock(): string | undefined {
