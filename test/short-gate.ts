@@ -14,6 +14,7 @@ export const shortGate: readonly string[] = [
   'test/package/first-use.long.test.ts',
   // These test definitions. Those that keep a core busy for minutes would starve the others, so they wait for the full gate.
   'test/definition/writes/',
+  'test/definition/queues/',
   'test/definition/memory/flat-heap.long.test.ts',
   'test/definition/memory/groups.long.test.ts',
   'test/lab/under-faults/definitions.long.test.ts',
