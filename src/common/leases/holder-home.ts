@@ -2,7 +2,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Random } from '../../platform/random.ts';
 import type { PlainLogger } from '../plain-logger.ts';
 
-/** What the leases and workers of a definition take from the node, client or service through which they call. */
+/** The services that the leases and workers of a definition take from the node, client or service through which they call. */
 export interface HolderHome {
   readonly clock: Clock;
   readonly random: Random;

@@ -2,7 +2,7 @@ import type { CallTarget, FencedCalls } from '../call-target.ts';
 import { type DefinedCall, type Envelope, originOf, withOrigin } from '../envelope.ts';
 import type { Origin } from '../origin.ts';
 
-/** What a lease or a task stands in front of. */
+/** The target through which a lease or a task sends its calls. */
 export interface Fence {
   readonly kind: 'lease' | 'task';
   readonly target: CallTarget;

@@ -25,7 +25,7 @@ export interface Task<Payload = unknown> extends FencedCalls {
 
 export type TaskHandler = (task: Task) => unknown;
 
-/** What all attempts of one worker share. */
+/** The settings and callbacks that all attempts of one worker share. */
 export interface AttemptContext {
   readonly target: CallTarget;
   readonly queue: string;

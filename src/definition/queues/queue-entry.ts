@@ -11,7 +11,7 @@ import { type Due, found, LANES } from './waiting-tasks.ts';
 
 /** An entry takes no further task once it has grown by this much, or by a quarter of its limit. */
 const ENTRY_BYTES = 256 * 1024;
-/** What a task counts for besides its row and its key. This exceeds its bytes, because even a deletion adds to the entry's weight. */
+/** The size that an entry allows for each task besides its row and its key. It is generous, because even a deletion adds weight. */
 const WRITE_BYTES = 128;
 const LOST = 'its worker was lost';
 

@@ -14,7 +14,7 @@ import { FailedAttempts } from './failed-attempts.ts';
 import { A_NAME, flawOf, isName, NO_LEASE, type TaskRow, without } from './task-row.ts';
 import { WaitingTasks } from './waiting-tasks.ts';
 
-/** What a queue needs from the leader that runs a handler or a migration. */
+/** The date, randomness and limit that a queue needs from the leader that runs a handler or a migration. */
 export interface Leader {
   /** Returns the date, and random bits that no handler sees. */
   newStamp(): Stamp;
