@@ -1,5 +1,5 @@
 import { Closed, CommandRefused } from '../../common/errors.ts';
-import { type LeaseConnection, leaseCounts } from '../../common/leases/held-lease.ts';
+import { type HeldLease, type LeaseConnection, leaseCounts } from '../../common/leases/held-lease.ts';
 import { type HolderHome, homeOf } from '../../common/leases/holder-home.ts';
 import { LeaseKeeper } from '../../common/leases/lease-keeper.ts';
 import { DEFAULT_CLOCK_DRIFT_MAX_RATIO, RETRY_MS } from '../../common/leases/limits.ts';
@@ -35,7 +35,8 @@ export class DefinitionKeeper extends LeaseKeeper<Connection, Grant> {
   readonly target: CallTarget;
   readonly home: HolderHome;
   /** Each function ends a worker, and resolves once its tasks have ended. */
-  readonly workers = new Set<() => Promise<void>>();
+  readonly #workers = new Set<() => Promise<void>>();
+  #pendingGrants = 0;
   /** The leader's date in the latest answer, less this process's monotonic time at its arrival. */
   #dateAheadMs = 0;
 
@@ -48,12 +49,42 @@ export class DefinitionKeeper extends LeaseKeeper<Connection, Grant> {
     super(connectionOf(home), DEFAULT_CLOCK_DRIFT_MAX_RATIO);
     this.target = target;
     this.home = home;
-    home.beforeClose?.add(async () => {
-      while (this.workers.size > 0) await Promise.all([...this.workers].map((stop) => stop()));
-      this.connection.isClosed = true;
-      await this.close();
-    });
   }
+
+  /** Registers a worker until the result is disposed of. */
+  addWorker(stop: () => Promise<void>): Disposable {
+    this.#workers.add(stop);
+    this.onChanged();
+    return {
+      [Symbol.dispose]: () => {
+        this.#workers.delete(stop);
+        this.onChanged();
+      },
+    };
+  }
+
+  override async grant(ttlMs: number, keepAlive: boolean, options: Grant): Promise<HeldLease> {
+    this.#pendingGrants += 1;
+    this.onChanged();
+    try {
+      return await super.grant(ttlMs, keepAlive, options);
+    } finally {
+      this.#pendingGrants -= 1;
+      this.onChanged();
+    }
+  }
+
+  /** The home refers to a keeper only while that has something to end. A program may wrap its client anew for each request. */
+  protected override onChanged(): void {
+    if (this.held.size + this.#workers.size + this.#pendingGrants > 0) this.home.beforeClose?.add(this.#end);
+    else this.home.beforeClose?.delete(this.#end);
+  }
+
+  readonly #end = async (): Promise<void> => {
+    while (this.#workers.size > 0) await Promise.all([...this.#workers].map((stop) => stop()));
+    this.connection.isClosed = true;
+    await this.close();
+  };
 
   /** The leader's date, as the answers show it. It is behind by their transit, so a worker never claims a task too early. */
   get leaderDateMs(): number {

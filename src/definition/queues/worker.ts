@@ -103,12 +103,11 @@ export class QueueWorker {
     };
     if (signals.some((signal) => signal?.aborted)) return;
     const listening = signals.map((signal) => onAbort(signal, () => this.#close()));
-    this.#keeper.workers.add(stop);
+    using _registration = this.#keeper.addWorker(stop);
     await Promise.all([this.#repeat(() => this.#watch()), this.#repeat(() => this.#serveOneLease())]);
     while (this.#attempts.size > 0) await this.#pause(Infinity);
     this.#lastRoundTimer.stop();
     for (const stopListening of listening) stopListening();
-    this.#keeper.workers.delete(stop);
     ended.resolve();
     if (this.#failure !== null) throw this.#failure.error;
   }

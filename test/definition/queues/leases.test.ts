@@ -84,6 +84,22 @@ it('a named caller can use only its own leases, and needs a grant that writes', 
     });
   }));
 
+it('a client keeps nothing for the wrappers whose leases and workers have ended', () =>
+  play(machine, async ({ cluster, client, work }) => {
+    const { inner } = await client();
+    const { beforeClose } = inner[Symbol.for('kontiki.home')];
+    const wrapper = () =>
+      new Proxy(inner, {
+        get: (target, name) =>
+          typeof target[name] === 'function' ? target[name].bind(target) : target[name],
+      });
+    const [lease, worker] = [await machine.lease(wrapper()), work(wrapper(), () => {})];
+    await cluster.sleep(100);
+    expect(beforeClose.size).toBe(2);
+    await Promise.all([lease.revoke(), worker.close()]);
+    expect(beforeClose.size).toBe(0);
+  }));
+
 it('tokens rise with every handler, also through an election', () =>
   play(machine, async ({ cluster, api }) => {
     const tokens = [(await api.note(1)).token, (await api.note(2)).token];
