@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { memoryStorage } from '../../../src/storage/memory.ts';
 import { aborted, office, play, refusal } from './office.ts';
 
 const machine = office();
@@ -235,4 +236,34 @@ it('`work` refuses a generator, and a task is a target for neither `work` nor `l
     });
     await drained();
     expect(errors).toEqual(Array(2).fill(expect.stringContaining('but found a task')));
+  }));
+
+it('while all disks are nearly full, only the running tasks lose an attempt, and the queue drains afterwards', () =>
+  play(machine, async ({ cluster, api, client, work, drained }) => {
+    const listeners = [];
+    const setFreeBytes = (freeBytes) => {
+      const space = { directory: '/disk', freeBytes, reserveBytes: 1e6, enoughBytes: 2e6 };
+      for (const onSpace of listeners) onSpace({ ...space, nearlyFull: freeBytes < 1e6 });
+    };
+    for (const id of cluster.ids) {
+      const inner = cluster.storages.get(id) ?? memoryStorage();
+      const open = (request) => listeners.push(request.onSpace) && inner.open(request);
+      await cluster.start(id, { storage: { open } });
+      await cluster.settle();
+    }
+    await api.addMany([10]);
+    const seen = [];
+    const handler = async ({ payload, attempt, signal }) => {
+      seen.push([payload, attempt]);
+      if (seen.length <= 2) await aborted(signal);
+    };
+    work(await client(), handler, { concurrency: 2 });
+    await cluster.until(() => seen.length === 2);
+    setFreeBytes(0);
+    await expect(api.add(['refused'], { timeoutMs: 2000 })).rejects.toThrow(/disk|space/);
+    await cluster.sleep(60_000);
+    expect(seen).toHaveLength(2);
+    setFreeBytes(1e9);
+    await drained();
+    expect(seen.slice(2).toSorted()).toEqual([...Array(10).keys()].map((at) => [at, at < 2 ? 2 : 1]));
   }));
