@@ -8,6 +8,7 @@ import { progressMutants } from '../../../lab/kontiki-tests/zoo/mutants/runtime/
 import { callerMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/callers.ts';
 import { deployMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/deploys.ts';
 import { guidePathMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/guide-path.ts';
+import { queueMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/queues.ts';
 import { serviceMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/service.ts';
 import { sqlDatabaseMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/sqlite.ts';
 import {
@@ -335,6 +336,8 @@ it('every deliberate bug (mutant) that `kontiki zoo` skips by default has a test
   tested.push(...guidePathMutants.map(({ name }) => name));
   // callers.long.test.ts detects all of these.
   tested.push(...callerMutants.map(({ name }) => name));
+  // queues.long.test.ts detects all of these.
+  tested.push(...queueMutants.map(({ name }) => name));
   expect([...tested, reportMutant, ...inCampaign]).toEqual(expect.arrayContaining(skipped));
 });
 

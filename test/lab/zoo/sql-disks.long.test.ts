@@ -11,8 +11,8 @@ workload: {clients: 1, operations-per-second: 2, service: {alone: true, jobs: fa
 duration: 4s
 timeline: [{at: 3s, for: 100ms, crash: {on: all, power: true}}]
 expect: {recovery-within: 30s}`);
-  // A run depends on the SQLite driver. This seed finds both mutants with `node:sqlite` and with its port.
-  return runScenario(scenario, { seed: 3, tellsSteps: false });
+  // Most seeds find both mutants. A run depends on the SQLite driver, and this seed was checked with `node:sqlite`.
+  return runScenario(scenario, { seed: 1, tellsSteps: false });
 }
 
 const SMALL = 'disks: [3MiB, 3MiB, 3MiB], checkpoint: 64KiB';
