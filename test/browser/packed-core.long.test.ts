@@ -10,7 +10,7 @@ import { itInBrowser } from './browser.ts';
 const root = join(import.meta.dirname, '../..');
 
 itInBrowser("the guide's three cores commit, from the packed package", async (open) => {
-  const folder = packedPackage(temporaryFolder(), ['dist/src']);
+  const folder = packedPackage(temporaryFolder(), ['dist/bundle']);
   const [program] = blocksOf(readFileSync(join(root, 'docs/guide/raft-core.md'), 'utf8'));
   const input = join(folder, 'main.js');
   writeFileSync(

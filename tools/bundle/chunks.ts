@@ -8,6 +8,8 @@ import type { ChunkingContext, CodeSplittingGroup } from 'rolldown';
  * Any other may load more than it needs, but only from these imports, which include nothing of the lab or the optional peers.
  */
 const LOADS: Readonly<Record<string, readonly string[]>> = {
+  // The core also runs in a browser, so its chunks must hold no module that imports from Node.js.
+  core: ['src/raft-api/index.ts'],
   node: ['src/index.ts', 'src/storage-api/index.ts', 'src/transport/index.ts'],
   client: ['src/client/index.ts'],
   service: ['src/service/index.ts', 'src/web/index.ts'],
