@@ -21,7 +21,7 @@ function projectWith(tests: Record<string, string>): string {
 test('the mutation campaign learns from Vitest which test failed, and can repeat it alone', async () => {
   const folder = projectWith({ 'good.test.mjs': '', 'bad.test.mjs': 'throw new Error("no");' });
   const runTests = vitestIn(folder, new AbortController().signal);
-  const failed = { file: 'bad.test.mjs', name: 'a (suite) a test' };
+  const failed = { file: 'bad.test.mjs', name: 'a (suite) > a test' };
   expect(await runTests(['good.test.mjs'], [])).toEqual({
     passed: ['good.test.mjs'],
     failed: undefined,

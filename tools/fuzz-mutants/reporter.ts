@@ -13,9 +13,7 @@ export default class JsonLinesReporter implements Reporter {
   onTestModuleQueued = (module: TestModule): void => print('began', module);
   onTestModuleEnd = (module: TestModule): void => print(module.state(), module);
   onTestCaseResult(test: TestCase): void {
-    const names = [test.name];
-    for (let suite = test.parent; suite.type === 'suite'; suite = suite.parent) names.unshift(suite.name);
-    print(test.result().state, test.module, names.join(' '));
+    print(test.result().state, test.module, test.fullName);
   }
 }
 
