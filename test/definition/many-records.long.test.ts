@@ -15,7 +15,13 @@ function newState(): { database: Database; calls: IdempotentCalls } {
 it('a million records whose times are out of order are restored in slices, and expire by time in bounded steps', async () => {
   const written = newState();
   for (let at = 0; at < RECORDS; at += 1)
-    written.calls.once({ key: `k${at}`, hash: 0, keepMs: 1 + ((at * 7919) % KEEP_MS_MAX) }, 0, () => at);
+    written.calls.once(
+      { key: `k${at}`, hash: 0, keepMs: 1 + ((at * 7919) % KEEP_MS_MAX) },
+      null,
+      0,
+      () => at,
+      () => {},
+    );
 
   const { database, calls } = newState();
   const records = database.store('#calls');

@@ -20,8 +20,8 @@ const build = new URL('../../../dist', import.meta.url).href;
 const program = `
   const { parentPort, workerData: { build, text } } = require('node:worker_threads');
   (async () => {
-    const { parseScenario } = await import(build + '/lab/parser/parse.js');
-    const { runScenario } = await import(build + '/lab/runner/run-scenario.js');
+    const { parseScenario } = await import(build + '/lab/scenarios/parser/parse.js');
+    const { runScenario } = await import(build + '/lab/scenarios/runner/run-scenario.js');
     const { digest } = await runScenario(parseScenario({ text, file: 'worker.yaml' }), { seed: 7 });
     parentPort.postMessage(digest);
   })();
