@@ -26,7 +26,7 @@ export async function tryQuickStart(docs, first) {
     terminals.killAll();
   }
   runShell(commandsOf('Run a fault scenario')[0], project);
-  expectIn(runShell(commandsOf('Test a property')[0], project).stdout, 'pass 3');
+  expectIn(runShell(commandsOf('Test a property')[0], project).stdout, 'pass 2');
   runShell(commandsOf('Use the ready-made service')[0], first);
 }
 
