@@ -10,7 +10,9 @@ export const machine = defineStateMachine({
   tables: { sent: table((row) => row.number), ...(queue && { mail: queue({ retryMs: 100 }) }) },
   commands: {
     add(db, [from, to]) {
+      if (db.mail === undefined) return false;
       for (let number = from; number < to; number += 1) db.mail.add(number);
+      return true;
     },
     finish(db, _, { token }) {
       const { id, payload: number, attempts } = db.mail.current();

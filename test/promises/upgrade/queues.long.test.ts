@@ -52,18 +52,18 @@ it.skipIf(process.platform === 'win32')(
     const client = connect();
     const office = machine.bind(client);
     let added = 0;
-    const add = () => {
+    // Until the upgrade is complete, only `a` has the queue, and an election on a busy machine can depose it.
+    const add = async () => {
       added += BATCH;
-      return office.add([added - BATCH, added]);
+      while (!(await office.add([added - BATCH, added]))) await lead('a');
     };
     const drained = () => expect.poll(() => office.count(), LONG).toBe(added);
 
     await Promise.all(['a', 'b', 'c'].map((id) => startMember(id, previous)));
     await restart('a');
-    await lead('a');
     const workers = await Promise.all([startWorker(), startWorker()]);
     await add();
-    await drained();
+    await expect.poll(() => lead('a').then(() => office.count()), { ...LONG, interval: 1000 }).toBe(added);
 
     // The members of the previous release store the tasks, take a snapshot of them, and lead for a while.
     await add();
