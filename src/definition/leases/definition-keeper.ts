@@ -74,7 +74,7 @@ export class DefinitionKeeper extends LeaseKeeper<Connection, Grant> {
     }
   }
 
-  /** The home refers to a keeper only while that has something to end. A program may wrap its client anew for each request. */
+  /** The home refers to a keeper only while that has something to end. A program may make a new wrapper of its client for each request. */
   protected override onChanged(): void {
     if (this.held.size + this.#workers.size + this.#pendingGrants > 0) this.home.beforeClose?.add(this.#end);
     else this.home.beforeClose?.delete(this.#end);
