@@ -1,7 +1,7 @@
 // Measures whether a claim costs more in a long queue. Each queue has one node in memory, so that only the processor counts.
-import { RaftNode } from '../../src/index.ts';
-import { memoryStorage } from '../../src/storage/memory.ts';
-import { memoryNetwork } from '../../src/transport/memory.ts';
+import { RaftNode } from 'kontiki';
+import { memoryStorage } from 'kontiki/storage';
+import { memoryNetwork } from 'kontiki/transport';
 import { median } from '../support/percentile.ts';
 import { beginStep } from '../support/progress.ts';
 import { row } from '../support/table.ts';
