@@ -4,8 +4,9 @@ import { once } from 'node:events';
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { CaseReply, CaseRequest } from './breadth/case-process.ts';
+import { CASES, type CaseName, isOfferedBy } from './breadth/catalog.ts';
 import type { Sample, Settings } from './breadth/measure.ts';
-import { formatLine, formatTable, type Result } from './breadth/report.ts';
+import { formatLine, formatTables, type Result } from './breadth/report.ts';
 import { hasEtcd } from './etcd.ts';
 import { callChild } from './support/ipc.ts';
 import { findPostgres } from './support/postgres-servers.ts';
@@ -14,19 +15,6 @@ import { createProject, THIS_BUILD } from './support/project.ts';
 import { withPublishedText } from './support/published-text.ts';
 import { describeRun, versionOf } from './support/run-description.ts';
 import { inScratchDirectory } from './support/scratch-directory.ts';
-
-/** The modules in breadth/cases. */
-export const BREADTH_CASES: readonly string[] = [
-  'starting',
-  'closing',
-  'returning',
-  'tables',
-  'keys',
-  'sql',
-  'row-files',
-  'sql-files',
-  'groups',
-];
 
 /** A case that takes longer is ended, and counts as failed. */
 const CASE_TIMEOUT_MS = 900_000;
@@ -39,7 +27,7 @@ interface Flags {
 
 export async function benchBreadth(
   scratch: string,
-  names: readonly string[],
+  names: readonly CaseName[],
   rounds: number,
   { other, short: isShort = false, publish }: Flags,
 ): Promise<void> {
@@ -57,14 +45,17 @@ export async function benchBreadth(
   let hasFailed = false;
   for (const name of names) {
     beginStep(`${name}: setting up`);
+    const isCompared = otherName !== null && isOfferedBy(name, otherName);
+    if (otherName !== null && !isCompared)
+      printResult(`  Skipping ${otherName} in the case ${name}, which needs ${CASES[name].since}`);
     try {
       await inScratchDirectory({ scratch, name: 'breadth', bytesFree: 3e9 }, async (directory) => {
-        const children = builds.map((build, at) =>
+        const children = (isCompared ? builds : [THIS_BUILD]).map((build, at) =>
           startCase(join(directory, `build-${at}`), build, name, { ...settings, hasBaselines: at === 0 }),
         );
         for await (const result of takeTurns(name, children)) {
           results.push(result);
-          printResult(formatLine(result, otherName));
+          printResult(formatLine(result, isCompared ? otherName : null));
         }
       });
     } catch (error) {
@@ -73,7 +64,7 @@ export async function benchBreadth(
       process.exitCode = 1;
     }
   }
-  const text = `Measured on ${date} at commit \`${commit}\` of ${release}, on ${machine}.\n\n${formatTable(results, otherName)}`;
+  const text = `Measured on ${date} at commit \`${commit}\` of ${release}, on ${machine}.\n\n${formatTables(results)}`;
   console.log(`\n${text}`);
   if (!publish) return;
   if (hasFailed) return console.error('Nothing was published, because a case failed.');
@@ -99,7 +90,7 @@ function startCase(project: string, build: string, name: string, settings: Setti
 }
 
 /** Lets each build take one sample at a time, yields each row after its last round, and ends the processes. */
-async function* takeTurns(name: string, children: readonly ChildProcess[]): AsyncGenerator<Result> {
+async function* takeTurns(name: CaseName, children: readonly ChildProcess[]): AsyncGenerator<Result> {
   const exits = children.map((child) => once(child, 'exit'));
   try {
     let rounds: Sample[][] = [];
@@ -112,6 +103,7 @@ async function* takeTurns(name: string, children: readonly ChildProcess[]): Asyn
       if (own.round < own.rounds) continue;
       yield {
         ...own.row,
+        feature: CASES[name].feature,
         ms: rounds.flatMap(([one]) => one?.ms ?? []),
         baselineMs: rounds.flatMap(([one]) => one?.baselineMs ?? []),
         otherMs: rounds.flatMap(([, other]) => other?.ms ?? []),

@@ -4,7 +4,8 @@
 import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
-import { BREADTH_CASES, benchBreadth } from './breadth.ts';
+import { BREADTH_CASES, type CaseName } from './breadth/catalog.ts';
+import { benchBreadth } from './breadth.ts';
 import { benchBusyApp } from './busy-app.ts';
 import { benchCredentials } from './credentials.ts';
 import { OPERATIONS, type Operation } from './distance/workload.ts';
@@ -31,7 +32,7 @@ import { benchTables, TABLE_LOADS } from './tables.ts';
  */
 const scratch = fileURLToPath(new URL('../../.kontiki/bench', import.meta.url));
 const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>> = {
-  breadth: (rounds = 5) => benchBreadth(scratch, flags.case ?? BREADTH_CASES, rounds, flags),
+  breadth: (rounds = 5) => benchBreadth(scratch, (flags.case ?? BREADTH_CASES) as CaseName[], rounds, flags),
   peers: (rounds) => benchPeers(scratch, rounds, flags),
   tables: (trials = 5) => benchTables(scratch, 0, flags.load ?? TABLE_LOADS, flags.other, trials),
   'tables-apart': (roundTripMs = 2) =>
@@ -97,7 +98,7 @@ const requested = new Map(program.args.map((argument) => parseSection(argument))
 const knownLoads: readonly string[] = [...requested.keys()].some((name) => name.startsWith('tables'))
   ? TABLE_LOADS
   : OPERATIONS;
-const knownCases = requested.has('breadth') ? BREADTH_CASES : LIMIT_CASE_NAMES;
+const knownCases: readonly string[] = requested.has('breadth') ? BREADTH_CASES : LIMIT_CASE_NAMES;
 const unknown = [...requested.keys()].filter((name) => !Object.hasOwn(sections, name));
 if (unknown.length > 0) {
   console.error(`unknown section ${unknown.join(', ')}; expected one of ${Object.keys(sections).join(', ')}`);

@@ -11,7 +11,7 @@ import { execute, isInstalled } from './programs.ts';
 /** Commits are synced to the disk, and wait for no standby. */
 const WITHOUT_STANDBY = 'SET synchronous_commit = local';
 
-export async function startPostgres(schema: string): Promise<pg.Client | null> {
+export async function startPostgres(schema = ''): Promise<pg.Client | null> {
   const programs = findPostgres();
   if (programs === undefined || !settings.hasBaselines) return null;
   const [port] = (await freePorts(1)) as [number];
@@ -19,11 +19,13 @@ export async function startPostgres(schema: string): Promise<pg.Client | null> {
   const kill = (): Promise<void> => servers.close();
   process.once('exit', kill);
   atEnd(kill);
-  await servers.start([{ near: port, far: port }], `${WITHOUT_STANDBY}; ${schema}`);
+  await servers.start(
+    [{ near: port, far: port }],
+    `${WITHOUT_STANDBY}; ALTER ROLE postgres ${WITHOUT_STANDBY}; ${schema}`,
+  );
   const client = new pg.Client({ host: '127.0.0.1', port, user: 'postgres' });
   await client.connect();
   atEnd(() => client.end());
-  await client.query(WITHOUT_STANDBY);
   return client;
 }
 

@@ -1,18 +1,22 @@
 // Opens the interfaces through which users call a feature. It uses only what this release and the previous one both offer.
 import { type ChildProcess, fork } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { RaftNode } from 'kontiki';
 import { type Service, type ServiceOptions, start } from 'kontiki/service';
 import { fileStorage } from 'kontiki/storage';
 import { memoryNetwork } from 'kontiki/transport';
 import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { callChild, killChild } from '../support/ipc.ts';
-import { MODULE } from './application.ts';
+import { type machine as application, MODULE } from './application.ts';
 import { atEnd } from './measure.ts';
 import type { MemberRequest } from './member-process.ts';
 
 export const askMember = callChild<MemberRequest, { endpoint: string }>;
 
+export const CLIENT = 'client';
 export const START = '`start()`';
 export const COMMAND_LINE = 'command line';
+export const PROCESS = 'a process';
 
 export async function freeAddresses(count: number): Promise<string[]> {
   return (await freePorts(count)).map((port) => `127.0.0.1:${port}`);
@@ -34,7 +38,7 @@ export function endpointFlags({ id, address }: Service): string[] {
   return ['--endpoints', `${id}=${address}`];
 }
 
-/** Starts a member in another process, and resolves once it has taken a write. */
+/** Starts a member in another process. With the default module, it resolves once the member has taken a write. */
 export async function forkMember(
   options: ServiceOptions,
 ): Promise<{ child: ChildProcess; endpoint: string }> {
@@ -58,11 +62,28 @@ export function loneNode(): {
   };
 }
 
+/** The argument of a definition's `bind`. */
+export type Target = Parameters<typeof application.bind>[0];
+type StateMachine = ReturnType<typeof application.create>;
+
 export interface Feature<Api> {
   /** The options of `start()` that the feature needs. */
   readonly options: ServiceOptions;
   ofService(service: Service): Api;
   openNode(): Promise<{ readonly api: Api; close(): Promise<unknown> }>;
+}
+
+/** Returns a definition as a feature. `module` must export it as `machine`. */
+export function definitionFeature(module: URL, machine: { create(): StateMachine }): Feature<Target> {
+  return {
+    options: { module: fileURLToPath(module) },
+    ofService: (service) => service.machine(),
+    async openNode() {
+      const node = await RaftNode.open({ ...loneNode(), stateMachine: machine.create() });
+      await node.waitForLeader();
+      return { api: node, close: () => node.close() };
+    },
+  };
 }
 
 /** Yields the feature on a node, through `start()`, and through a client of a member in another process. One is open at a time. */
@@ -77,7 +98,7 @@ export async function* eachInterface<Api>(feature: Feature<Api>): AsyncGenerator
 
   const { child, endpoint } = await forkMember({ ...(await standalone('member')), ...feature.options });
   const client = await start({ role: 'client', endpoints: [endpoint], module: MODULE, ...feature.options });
-  yield { via: 'client', api: feature.ofService(client) };
+  yield { via: CLIENT, api: feature.ofService(client) };
   await client.close();
   await askMember(child, { kind: 'close' });
 }

@@ -45,7 +45,7 @@ export interface Sample {
 export type Case = AsyncGenerator<Sample, undefined>;
 
 /** A round repeats its call for at least this long. A baseline gets less time, because it has less garbage to collect. */
-const ROUND_MS = { own: 75, baseline: 30 };
+export const ROUND_MS = { own: 75, baseline: 30 };
 /** The warm-up is this many times as long as a round. */
 const WARM_UP_FACTOR = 2;
 const SLOW_ROUNDS_MAX = 3;

@@ -23,8 +23,8 @@ async function write(): Promise<void> {
 serveParent<MemberRequest>(async (request) => {
   if (request.kind === 'open') {
     hasSql = request.options.sql !== undefined;
-    service = await start({ ...request.options, module: MODULE });
-    await write();
+    service = await start({ module: MODULE, ...request.options });
+    if (request.options.module === undefined) await write();
   } else if (request.kind === 'load') stopCallers = startCallers(request.callers, write);
   else if (request.kind === 'rest') await stopCallers();
   else await service.close();

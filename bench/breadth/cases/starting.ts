@@ -1,7 +1,7 @@
 // What a new process pays until it has done its first work.
 import { MODULE } from '../application.ts';
 import { programBaseline, startEtcd } from '../baselines.ts';
-import { COMMAND_LINE, endpointFlags, START, startStandalone } from '../interfaces.ts';
+import { COMMAND_LINE, endpointFlags, PROCESS, START, startStandalone } from '../interfaces.ts';
 import { atEnd, type Case, compareSlow } from '../measure.ts';
 import { SQL_OPTIONS } from '../orders.ts';
 import { kontiki, script } from '../programs.ts';
@@ -21,7 +21,7 @@ export async function* timeCase(): Case {
   const baseline = 'Node.js alone';
   const nodeAlone = programBaseline(process.execPath, ['--input-type=module', '-e', '']);
   for (const entry of ['kontiki', 'kontiki/service', 'kontiki/lab']) {
-    const row = { operation: `Import \`${entry}\``, via: 'a process', input: '', baseline };
+    const row = { operation: `Import \`${entry}\``, via: PROCESS, input: '', baseline };
     yield* compareSlow(row, { run: () => script(`import '${entry}'`) }, nodeAlone);
   }
   for (const [input, options] of Object.entries(MEMBERS)) {

@@ -1,18 +1,18 @@
 // The tables, watches and events of a definition, beside Postgres.
-import { RaftNode } from 'kontiki';
 import type pg from 'pg';
-import { type Application, machine } from '../application.ts';
+import { type Application, MODULE, machine } from '../application.ts';
 import { startPostgres } from '../baselines.ts';
-import { eachInterface, type Feature, loneNode } from '../interfaces.ts';
+import { definitionFeature, eachInterface } from '../interfaces.ts';
 import { amount, type Case, compare, type Work } from '../measure.ts';
 import { order, range } from '../orders.ts';
+import { insertOrders, ORDERS_TABLE } from '../postgres-orders.ts';
 
 /** The number of rows in the table, and of events in the stream. */
 const ROWS = 10_000;
 const BATCH = 2000;
 
 const SCHEMA = `
-  CREATE TABLE orders (id BIGINT PRIMARY KEY, customer TEXT, email TEXT, status TEXT, total REAL, "createdAt" timestamptz, tags jsonb, note TEXT);
+  ${ORDERS_TABLE}
   CREATE INDEX ON orders (customer);
   CREATE INDEX ON orders (status, total);
   CREATE TABLE documents (id INTEGER PRIMARY KEY, document json);
@@ -26,21 +26,7 @@ interface Operation {
   postgres(client: pg.Client, size: number): Work;
 }
 
-const DEFINITION: Feature<Application> = {
-  options: {},
-  ofService: (service) => machine.bind(service.machine()),
-  async openNode() {
-    const node = await RaftNode.open({ ...loneNode(), stateMachine: machine.create() });
-    await node.waitForLeader();
-    return { api: machine.bind(node), close: () => node.close() };
-  },
-};
-
 const newOrders = (call: number, size: number) => range(size, ROWS + call * BATCH).map(order);
-const insert = (client: pg.Client, rows: readonly object[]): Promise<unknown> =>
-  client.query('INSERT INTO orders SELECT * FROM json_populate_recordset(null::orders, $1)', [
-    JSON.stringify(rows),
-  ]);
 const update = (client: pg.Client, size: number, call: number): Promise<unknown> =>
   client.query('UPDATE orders SET note = $1 WHERE id < $2', [`${call}`, size]);
 const select = (client: pg.Client, size: number): Promise<unknown> =>
@@ -79,7 +65,7 @@ const OPERATIONS: readonly Operation[] = [
       },
     }),
     postgres: (client, size) => ({
-      run: (call) => insert(client, newOrders(call, size)),
+      run: (call) => insertOrders(client, newOrders(call, size)),
       finish: () => client.query('DELETE FROM orders WHERE id >= $1', [ROWS]),
     }),
   },
@@ -136,8 +122,9 @@ const OPERATIONS: readonly Operation[] = [
 
 export async function* timeCase(): Case {
   const client = await startPostgres(SCHEMA);
-  if (client !== null) await insert(client, range(ROWS).map(order));
-  for await (const { via, api: app } of eachInterface(DEFINITION)) {
+  if (client !== null) await insertOrders(client, range(ROWS).map(order));
+  for await (const { via, api } of eachInterface(definitionFeature(MODULE, machine))) {
+    const app = machine.bind(api);
     for (let from = 0; from < ROWS; from += BATCH) {
       await app.put(range(BATCH, from).map(order));
       await app.announce(BATCH);
