@@ -12,6 +12,7 @@ import { OPERATIONS, type Operation } from './distance/workload.ts';
 import { benchDistance } from './distance.ts';
 import { benchFidelity } from './fidelity.ts';
 import { benchGroups } from './groups.ts';
+import { benchInMemory } from './in-memory.ts';
 import { benchLadder } from './ladder.ts';
 import { benchLimits, LIMIT_CASE_NAMES } from './limits.ts';
 import { benchManyGroups } from './many-groups.ts';
@@ -38,6 +39,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   'tables-apart': (roundTripMs = 2) =>
     benchTables(scratch, roundTripMs, flags.load ?? TABLE_LOADS, flags.other, 5),
   ladder: (trials = 5) => benchLadder(scratch, flags.other, trials),
+  'in-memory': (rounds = 7) => benchInMemory(rounds, flags),
   credentials: (rounds = 240) => benchCredentials(scratch, rounds),
   queues: (rounds = 7) => benchQueues(scratch, rounds),
   'queue-backlog': () => measureBacklogs(),
@@ -74,7 +76,7 @@ const program = new Command('npm run bench --')
     addTo,
   )
   .option('--heap', 'first allocate two million objects in each process, as an application would')
-  .option('--short', 'run breadth, distance and peers briefly, for rough figures')
+  .option('--short', 'run breadth, distance, in-memory and peers briefly, for rough figures')
   .option(
     '--other <checkout>',
     'the built checkout with which breadth, distance, ladder and tables compare this one',
