@@ -2,20 +2,22 @@ import { AnswerScale } from '../codec/answer-scale.ts';
 import { WEIGHT_PER_BYTE_MAX } from '../codec/weight.ts';
 import type { WeightLimit } from './weight-limit.ts';
 
-/** The first rows of a list are not weighed while they are too short to take more than this share of the limit. Most lists end there. */
-const UNWEIGHED_SHARE = 1 / 16;
-
-/** Weighs the rows of one list while they are decoded. */
+/**
+ * Weighs the rows of one list while they are decoded. Weighing costs a fifth of a read, so it begins only once the rows are long enough
+ * to exceed the limit. Most lists end before that.
+ */
 export class ListScale {
   readonly limit: WeightLimit;
-  #unweighedBytes: number;
+  #bytesUntilWeighing: number;
+  readonly #unweighed: (readonly [row: unknown, hasSlices: boolean])[] = [];
   #scale: AnswerScale | null = null;
 
   constructor(limit: WeightLimit) {
     this.limit = limit;
-    this.#unweighedBytes = (UNWEIGHED_SHARE * limit.recentQueryMax) / WEIGHT_PER_BYTE_MAX;
+    this.#bytesUntilWeighing = limit.recentQueryMax / WEIGHT_PER_BYTE_MAX;
   }
 
+  /** The weight of all rows, or 0 before the weighing has begun. */
   get weight(): number {
     return this.#scale?.weight ?? 0;
   }
@@ -27,9 +29,17 @@ export class ListScale {
    * @param hasSlices - See `AnswerScale.add`.
    */
   takes(row: unknown, length: number, hasSlices = false): boolean {
-    this.#unweighedBytes -= length;
-    if (this.#unweighedBytes >= 0) return true;
-    this.#scale ??= new AnswerScale(this.limit.maxOf('query'));
-    return !this.#scale.add(row, hasSlices).isOver;
+    this.#bytesUntilWeighing -= length;
+    if (this.#bytesUntilWeighing < 0)
+      return !(this.#scale ?? this.#beginWeighing()).add(row, hasSlices).isOver;
+    this.#unweighed.push([row, hasSlices]);
+    return true;
+  }
+
+  #beginWeighing(): AnswerScale {
+    const scale = new AnswerScale(this.limit.maxOf('query'));
+    for (const [row, hasSlices] of this.#unweighed.splice(0)) scale.add(row, hasSlices);
+    this.#scale = scale;
+    return scale;
   }
 }
