@@ -51,7 +51,7 @@ export class Patches<Context> {
     this.define(object, name, { value, writable: true });
   }
 
-  /** Replaces a function or a constructor for the code that has a context. Does nothing if this Node lacks it. */
+  /** Replaces a function or a constructor for the code that has a context. Does nothing if the object lacks it. */
   substitute<Arguments = unknown[]>(
     object: object,
     name: string,

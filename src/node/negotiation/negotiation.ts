@@ -90,8 +90,13 @@ export class Negotiation implements BootService {
   reportOf(peer: MemberId): PeerReport | null {
     const { self } = this.#state;
     if (sameMember(peer, self)) return { from: self, features: this.#features, round: this.#round };
-    const report = this.#reports.find(({ from }) => sameMember(from, peer));
-    return report === undefined || this.#hasRestarted(report.from) ? null : report;
+    const report = this.lastReportOf(peer);
+    return report === null || this.#hasRestarted(report.from) ? null : report;
+  }
+
+  /** Like `reportOf` for another member, but the report may be from before its restart. */
+  lastReportOf(peer: MemberId): PeerReport | null {
+    return this.#reports.find(({ from }) => sameMember(from, peer)) ?? null;
   }
 
   /** @returns true if the envelope was an extension message, which no other component needs. */

@@ -13,7 +13,8 @@ import type { WriterHooks } from './writer-hooks.ts';
  * one, while this member applies it. The date rules of a version of SQLite count as functions (`changed-dates.ts`).
  *
  * A member that is down reports nothing, and must not stop the use of every function. So each member confirms a function
- * once it has seen all members report it, and silence counts only against the unconfirmed ones.
+ * once it has seen all members report it, and silence counts only against the unconfirmed ones. What a member lacked
+ * before its restart counts until it reports again.
  */
 export class SharedFunctions implements BootService {
   readonly watches = Change.cluster | Change.deadline;
@@ -53,11 +54,12 @@ export class SharedFunctions implements BootService {
   }
 
   #lackingOn(peer: MemberId, among: readonly string[]): readonly string[] {
-    const reported = this.#negotiation.reportOf(peer)?.features;
-    if (reported === undefined) return this.#functions.unconfirmed.filter((name) => among.includes(name));
+    const isSilent = this.#negotiation.reportOf(peer) === null;
+    const reported = this.#negotiation.lastReportOf(peer)?.features;
     return among.filter((name) => {
       const feature = this.#features.get(name);
-      return feature !== undefined && !reported.has(feature);
+      if (feature === undefined) return false;
+      return reported?.has(feature) === false || (isSilent && this.#functions.unconfirmed.includes(name));
     });
   }
 

@@ -71,6 +71,21 @@ it('a changed date is refused wherever its value comes from, and in every kind o
     expect(await cluster.runs()).toEqual(['2024-02-10']);
   }));
 
+it('a member that has reported other dates still counts as different just after its restart', () =>
+  play(async (cluster) => {
+    await deploy(cluster, '3.53.4');
+    await cluster.lead('n1');
+    await deploy(cluster, '3.54.1', ['n3']);
+    for (let delayMs = 0; delayMs < 120; delayMs += 4) {
+      const node = await cluster.restart('n3', [FIRST]);
+      await cluster.sleep(delayMs);
+      const db = cluster.client();
+      for (let left = 10; left > 0; left -= 1)
+        await expect(db.execute(INSERT, CHANGED)).rejects.toThrow(REFUSAL);
+      await node.ready();
+    }
+  }));
+
 it('a member that is down counts as different until the leader has seen it with the same dates', () =>
   play(async (cluster) => {
     const restartWithoutThird = async () => {
