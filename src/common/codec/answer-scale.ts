@@ -69,17 +69,22 @@ class HiddenClass {
 /** Adds up the weights of values that are in memory together. Objects with the same field names share the memory of those. */
 export class AnswerScale {
   readonly #sizeMax: number;
+  readonly #depthMax: number;
   #size = 0;
   readonly #emptyClass = new HiddenClass();
   #names: Set<string> | undefined;
   #hasSlices = false;
 
-  /** @param weightMax - The scale stops reading a value once the sum has passed this. */
-  constructor(weightMax: number) {
+  /**
+   * @param weightMax - The scale stops reading a value once the sum has passed this.
+   * @param depthMax - A deeper value counts as circular.
+   */
+  constructor(weightMax: number, depthMax = DATA_DEPTH_MAX) {
     this.#sizeMax = weightMax / SIZE_TO_WEIGHT;
+    this.#depthMax = depthMax;
   }
 
-  /** It is NaN after a value that is circular, or otherwise deeper than a definition's data may be. */
+  /** It is NaN after a value that is circular, or otherwise deeper than `depthMax`. */
   get weight(): number {
     return Math.ceil(SIZE_TO_WEIGHT * this.#size);
   }
@@ -107,7 +112,7 @@ export class AnswerScale {
   }
 
   #object(value: object, depth: number): void {
-    if (depth > DATA_DEPTH_MAX) this.#size = Number.NaN;
+    if (depth > this.#depthMax) this.#size = Number.NaN;
     else if (Array.isArray(value)) this.#items(value, depth);
     else if (Object.getPrototypeOf(value) === Object.prototype) this.#fields(value, depth);
     else if (ArrayBuffer.isView(value)) this.#size += Size.bytes + value.byteLength;

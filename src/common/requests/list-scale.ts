@@ -37,7 +37,8 @@ export class ListScale {
   }
 
   #beginWeighing(): AnswerScale {
-    const scale = new AnswerScale(this.limit.maxOf('query'));
+    // A decoded row is never circular, and the value of a key may be deeper than a definition's data.
+    const scale = new AnswerScale(this.limit.maxOf('query'), Number.POSITIVE_INFINITY);
     for (const [row, hasSlices] of this.#unweighed.splice(0)) scale.add(row, hasSlices);
     this.#scale = scale;
     return scale;

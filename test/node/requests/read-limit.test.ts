@@ -282,6 +282,21 @@ it('a member refuses a list of keys that exceeds the limit, but not its pages, a
     },
   ));
 
+it.each([100, 990])('a value of %i levels does not exempt its list of keys from the limit', (levels) =>
+  play(
+    () => coordination().stateMachine,
+    async ({ cluster }) => {
+      const own = new Coordinator(cluster.leader, { platform: cluster.clientPlatform });
+      await own.kv.put('deep', JSON.parse('['.repeat(levels) + ']'.repeat(levels)));
+      expect((await own.kv.list()).entries).toHaveLength(1);
+      for (let at = 0; at < ROWS; at += 1) await own.kv.put(`k${at}`, parts(200));
+      await expect(own.kv.list()).rejects.toMatchObject(TOO_LARGE);
+      await own.close();
+    },
+    { requestWeightMax: 3 * LIMIT },
+  ),
+);
+
 it('a node keeps no answer while a read of the same turn is still pending', async () => {
   const slow = Promise.withResolvers();
   const node = await RaftNode.open({
