@@ -86,6 +86,21 @@ it('a member that has reported other dates still counts as different just after 
     }
   }));
 
+it.each(['3.53.4', '3.54.1'])(
+  'a wiped member that returns with SQLite %s counts by that version',
+  (version) =>
+    play(async (cluster) => {
+      const isSame = version === '3.53.4';
+      await deploy(cluster, '3.53.4');
+      await cluster.lead('n1');
+      if (isSame) await deploy(cluster, '3.54.1', ['n3']);
+      await cluster.wipe('n3');
+      await deploy(cluster, version, ['n3']);
+      const written = cluster.client().execute(INSERT, CHANGED);
+      await (isSame ? written : expect(written).rejects.toThrow(REFUSAL));
+    }),
+);
+
 it('a member that is down counts as different until the leader has seen it with the same dates', () =>
   play(async (cluster) => {
     const restartWithoutThird = async () => {
