@@ -117,6 +117,7 @@ export class AnswerScale {
     else if (Object.getPrototypeOf(value) === Object.prototype) this.#fields(value, depth);
     else if (ArrayBuffer.isView(value)) this.#size += Size.bytes + value.byteLength;
     else if (types.isSet(value) || types.isMap(value)) this.#members(value, depth);
+    else if (types.isNativeError(value)) this.#error(value, depth);
     // The fields of such an instance need not be its data.
     else if ('toJSON' in value) this.#size += Size.date;
     else this.#fields(value, depth);
@@ -151,6 +152,13 @@ export class AnswerScale {
     // Fields whose keys are indexes lie in a hash table of their own (index-keys.ts).
     this.#size += sizeOfObject(count - indexes) + sizeOfTable(indexes);
     if (count - indexes <= CLASS_FIELDS_MAX) this.#size += classesSize;
+  }
+
+  /** The message, the stack and the cause of an error are not enumerable. */
+  #error(error: Error, depth: number): void {
+    const names = Object.getOwnPropertyNames(error);
+    this.#size += sizeOfObject(names.length);
+    for (const name of names) this.#value(error[name as never], depth);
   }
 
   #part(part: unknown, depth: number, integerSize: number, fractionSize: number): void {

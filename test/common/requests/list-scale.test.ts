@@ -24,3 +24,10 @@ it.each([false, true])('the rows before the weighing count once, with hasSlices 
   expect(all.add(ROW, hasSlices).isOver).toBe(true);
   expect(list.weight).toBe(all.weight);
 });
+
+it('an error weighs at least as much as its message and its cause', () => {
+  const text = 'x'.repeat(LIMIT / 2);
+  const takes = (value) => new ListScale(new WeightLimit(null, LIMIT)).takes({ value }, LIMIT);
+  expect(takes(new Error('short', { cause: text }))).toBe(true);
+  expect(takes(new Error(text, { cause: text }))).toBe(false);
+});
