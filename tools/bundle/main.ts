@@ -3,7 +3,7 @@ import { build, type Plugin, rolldown } from 'rolldown';
 import { packageBundle } from './package-bundle.ts';
 import { ignoreUnreachableDeclarations } from './unreachable-declarations.ts';
 
-/** The code for Node.js keeps its syntax, but not every browser knows `using`. */
+/** Not every browser knows `using`. */
 const FOR_BROWSERS = { target: 'es2025' };
 
 ignoreUnreachableDeclarations();

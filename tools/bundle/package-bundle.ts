@@ -23,7 +23,8 @@ const PROGRAMS = [
 ];
 /** `kontiki/browser` is not among them, because a page must be able to load it as one module. */
 const ENTRY_POINTS = targetsOf().filter((target) => target.default !== separateModuleOf(target));
-const PACKAGES = /^(node:|@|[\w-]+(\/|$))/;
+/** The helper that replaces `using` comes with the bundler, and is no dependency of the package. */
+const PACKAGES = /^(node:|@(?!oxc-project\/)|[\w-]+(\/|$))/;
 
 /** One build has all entry points and programs, so that they share their chunks, and so their classes. */
 export const packageBundle: BuildOptions = {
@@ -36,6 +37,8 @@ export const packageBundle: BuildOptions = {
   ]),
   platform: 'node',
   external: PACKAGES,
+  // The file tracer of `next build --webpack` cannot parse `using`, and silently leaves out the imports of such a file.
+  transform: { target: 'es2025' },
   preserveEntrySignatures: 'allow-extension',
   checks: { bundlerTimings: false },
   plugins: [separateUrls(), separateMemberScript(), staleChunks],
