@@ -10,7 +10,7 @@ import { row } from './support/table.ts';
 const CALLERS = [1, 256];
 const TURN_SECONDS = 1;
 
-/** It takes snapshots, because the log in memory would otherwise grow throughout the run. */
+/** The counter takes snapshots, because the log in memory would otherwise grow throughout the run. */
 class Counter {
   #count = 0;
 

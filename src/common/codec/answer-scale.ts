@@ -84,7 +84,7 @@ export class AnswerScale {
     this.#depthMax = depthMax;
   }
 
-  /** It is NaN after a value that is circular, or otherwise deeper than `depthMax`. */
+  /** The weight is NaN after a value that is circular, or otherwise deeper than `depthMax`. */
   get weight(): number {
     return Math.ceil(SIZE_TO_WEIGHT * this.#size);
   }
