@@ -15,6 +15,8 @@ import type { WriterHooks } from './writer-hooks.ts';
  * A member that is down reports nothing, and must not stop the use of every function. So each member confirms a function
  * once it has seen all members report it, and silence counts only against the unconfirmed ones. What a member lacked
  * before its restart counts until it reports again.
+ *
+ * Reports do not survive this member's own restart, so a report of other date rules also withdraws their confirmation.
  */
 export class SharedFunctions implements BootService {
   readonly watches = Change.cluster | Change.deadline;
@@ -24,6 +26,7 @@ export class SharedFunctions implements BootService {
   readonly #functions: WriterHooks['functions'];
   /** The feature of each function, whose own name may have any character. */
   readonly #features: ReadonlyMap<string, string>;
+  #isAsking = false;
 
   constructor(functions: WriterHooks['functions'], { core, clock, negotiation }: PluginBoot) {
     this.#state = core.state;
@@ -32,7 +35,10 @@ export class SharedFunctions implements BootService {
     this.#functions = functions;
     this.#features = new Map(functions.all.map((name) => [name, `f${sha256Of(name).slice(0, 10)}`]));
     for (const feature of this.#features.values()) negotiation.offer(feature);
-    negotiation.onReport(() => this.#confirm());
+    negotiation.onReport((report) => {
+      this.#withdraw(report.from);
+      this.#confirm();
+    });
   }
 
   begin(): void {
@@ -63,6 +69,12 @@ export class SharedFunctions implements BootService {
     });
   }
 
+  #withdraw(reporter: MemberId): void {
+    if (!this.#peers().some((peer) => sameMember(peer, reporter))) return;
+    this.#functions.withdraw(this.#lackingOn(reporter, this.#functions.all));
+    if (!this.#isAsking) this.#askLater(0);
+  }
+
   #confirm(): void {
     if (this.#functions.unconfirmed.length === 0 || this.#peers().length === 0) return;
     const lacking = this.lacking();
@@ -71,7 +83,8 @@ export class SharedFunctions implements BootService {
   }
 
   #askLater(attempts: number): void {
-    if (this.#functions.unconfirmed.length === 0) return;
+    this.#isAsking = this.#functions.unconfirmed.length > 0;
+    if (!this.#isAsking) return;
     const fromMs = this.#state.options.heartbeatIntervalMs;
     this.#clock.setTimer(backoffMs({ fromMs, toMs: 16 * fromMs }, attempts), () => {
       for (const peer of this.#peers()) this.#negotiation.ask(peer);

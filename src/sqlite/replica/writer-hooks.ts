@@ -22,9 +22,11 @@ export interface WriterHooks extends CommandProcess {
   /** The names of the functions that commands can call on this member. They are known once the state machine is open. */
   readonly functions: {
     readonly all: readonly string[];
-    /** The user's functions and the date rules that this member has never seen all members report. */
+    /** The user's functions and the date rules that this member has not confirmed. See `SharedFunctions`. */
     readonly unconfirmed: readonly string[];
     confirm(names: readonly string[]): void;
+    /** Takes the functions that a member's report lacks. */
+    withdraw(lacking: readonly string[]): void;
   };
 }
 

@@ -116,6 +116,40 @@ it('a member that is down counts as different until the leader has seen it with 
     await cluster.client().execute(INSERT, CHANGED);
   }));
 
+it('the leader remembers through its own restart that a member has other dates, until they agree again', () =>
+  play(async (cluster) => {
+    const writeWithoutThird = async (third: string) => {
+      await cluster.lead('n1');
+      await deploy(cluster, third, ['n3']);
+      await cluster.nodes.get('n3').close();
+      cluster.nodes.delete('n3');
+      await deploy(cluster, '3.53.4', ['n1']);
+      await cluster.lead('n1');
+      await cluster.client().execute(INSERT, ORDINARY);
+      return cluster.client().execute(INSERT, CHANGED);
+    };
+    await deploy(cluster, '3.53.4');
+    await expect(writeWithoutThird('3.54.1')).rejects.toThrow('n3 has not reported');
+    await writeWithoutThird('3.53.4');
+  }));
+
+it('a member with other dates no longer counts after its removal, even if another member is down later', () =>
+  play(async (cluster) => {
+    cluster.ids.push('n4');
+    await deploy(cluster, '3.53.4');
+    await cluster.lead('n1');
+    await deploy(cluster, '3.54.1', ['n4']);
+    await cluster.leader.changeMembership({ remove: ['n4'] });
+    await cluster.wipe('n4');
+    cluster.nodes.delete('n4');
+    await cluster.sleep(5000);
+    await cluster.nodes.get('n3').close();
+    cluster.nodes.delete('n3');
+    await deploy(cluster, '3.53.4', ['n1']);
+    await cluster.lead('n1');
+    await cluster.client().execute(INSERT, CHANGED);
+  }));
+
 it('a migration with a changed date runs once the last member is updated, and others run at once', () =>
   play(async (cluster) => {
     const steps = [FIRST, "CREATE TABLE t (at DEFAULT (date('24:00')))", 'INSERT INTO runs VALUES (1)'];
