@@ -14,7 +14,13 @@ describe.each(Object.entries<Example>(applications))('%s', (_name, example) => {
     expect(error.faults.length).toBeLessThanOrEqual(2);
   });
 
-  it(`the corrected form passes ${RUNS} runs`, async () => {
-    expect((await serviceUnderFaults({ ...example(true), seed: SEED, runs: RUNS })).warnings).toBeUndefined();
+  it('the corrected form passes a full round', async () => {
+    expect((await serviceUnderFaults({ ...example(true), seed: SEED })).warnings).toBeUndefined();
+  });
+
+  it(`the corrected form passes ${RUNS} runs of combined faults`, async () => {
+    const { warnings = [] } = await serviceUnderFaults({ ...example(true), seed: SEED, runs: RUNS });
+    // Such runs need not cover a full round.
+    expect(warnings.filter((warning) => !warning.endsWith('leave out `runs`'))).toEqual([]);
   });
 });
