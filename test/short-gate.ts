@@ -25,4 +25,11 @@ export const shortGate: readonly string[] = [
   'test/coordination/locks.long.test.ts',
   'test/service/backup/restore.long.test.ts',
   'test/service/sql-reads.long.test.ts',
+  // These take only seconds, but would take `npm test` past its four minutes.
+  'test/cli/operate/rows/importing.long.test.ts',
+  'test/lab/report/page/viewer.long.test.ts',
+  'test/lab/under-faults/waiting-queries.long.test.ts',
+  'test/service/certificate-files.long.test.ts',
+  'test/service/own-secret.long.test.ts',
+  'test/sqlite/database/transactions/batched-steps.long.test.ts',
 ];
