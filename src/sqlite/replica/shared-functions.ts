@@ -3,7 +3,7 @@ import type { PluginBoot } from '../../node/runtime/plugin.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import { sha256Of } from '../../platform/bytes/digest.ts';
 import { type MemberId, sameMember } from '../../raft/identity.ts';
-import { members } from '../../raft/membership/configuration.ts';
+import { type Configuration, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { WriterHooks } from './writer-hooks.ts';
@@ -26,6 +26,7 @@ export class SharedFunctions implements BootService {
   readonly #functions: WriterHooks['functions'];
   /** The feature of each function, whose own name may have any character. */
   readonly #features: ReadonlyMap<string, string>;
+  #reviewed: Configuration | null = null;
   #isAsking = false;
 
   constructor(functions: WriterHooks['functions'], { core, clock, negotiation }: PluginBoot) {
@@ -35,17 +36,16 @@ export class SharedFunctions implements BootService {
     this.#functions = functions;
     this.#features = new Map(functions.all.map((name) => [name, `f${sha256Of(name).slice(0, 10)}`]));
     for (const feature of this.#features.values()) negotiation.offer(feature);
-    negotiation.onReport((report) => {
-      this.#withdraw(report.from);
-      this.#confirm();
-    });
+    negotiation.onReport(() => this.#review());
   }
 
   begin(): void {
-    this.#askLater(0);
+    this.#keepAsking();
   }
 
   afterDrain({ role }: RaftState): boolean {
+    // A server can report before it becomes a member.
+    if (this.#reviewed !== currentConfiguration(this.#state)) this.#review();
     for (const peer of role === 'leader' ? this.#peers() : [])
       if (this.#negotiation.reportOf(peer) === null) this.#negotiation.ask(peer);
     return false;
@@ -69,17 +69,16 @@ export class SharedFunctions implements BootService {
     });
   }
 
-  #withdraw(reporter: MemberId): void {
-    if (!this.#peers().some((peer) => sameMember(peer, reporter))) return;
-    this.#functions.withdraw(this.#lackingOn(reporter, this.#functions.all));
-    if (!this.#isAsking) this.#askLater(0);
+  #review(): void {
+    this.#reviewed = currentConfiguration(this.#state);
+    if (this.#peers().length === 0) return;
+    const lacking = this.lacking();
+    this.#functions.review((name) => lacking.has(name));
+    this.#keepAsking();
   }
 
-  #confirm(): void {
-    if (this.#functions.unconfirmed.length === 0 || this.#peers().length === 0) return;
-    const lacking = this.lacking();
-    const shared = this.#functions.unconfirmed.filter((name) => !lacking.has(name));
-    if (shared.length > 0) this.#functions.confirm(shared);
+  #keepAsking(): void {
+    if (!this.#isAsking) this.#askLater(0);
   }
 
   #askLater(attempts: number): void {

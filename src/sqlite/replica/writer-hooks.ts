@@ -24,9 +24,8 @@ export interface WriterHooks extends CommandProcess {
     readonly all: readonly string[];
     /** The user's functions and the date rules that this member has not confirmed. See `SharedFunctions`. */
     readonly unconfirmed: readonly string[];
-    confirm(names: readonly string[]): void;
-    /** Takes the functions that a member's report lacks. */
-    withdraw(lacking: readonly string[]): void;
+    /** Confirms the functions that no member lacks, and withdraws the confirmation of the date rules that one lacks. */
+    review(isLacking: (name: string) => boolean): void;
   };
 }
 

@@ -5,17 +5,19 @@ import { replaceFile } from '../../files/state-directory.ts';
 import { DATE_RULES } from '../../rules/changed-dates.ts';
 import type { FunctionNames } from './bytecode.ts';
 
-/** The SQL functions of this member, and a file of those that it has seen every member report. See `SharedFunctions`. */
+/** The SQL functions of this member, and a file of those that it has confirmed as shared. See `SharedFunctions`. */
 export class ConfirmedFunctions {
   all: readonly string[] = [];
   unconfirmed: readonly string[] = [];
   /** The confirmed functions that the driver no longer defines. The file marks them with a minus sign. */
   lost: readonly string[] = [];
-  /** Resolves when the file is written. If that fails, a restart begins with the file's earlier list. */
+  /** Resolves when the file is written. If that fails, the next review writes it again. */
   saved: Promise<void> = Promise.resolve();
   readonly #disk: Disk;
   readonly #path: string;
   #own: readonly string[] = [];
+  /** The text that the file has once `saved` resolves, if it is known. */
+  #stored: string | undefined;
 
   constructor(disk: Disk, directory: string) {
     this.#disk = disk;
@@ -32,27 +34,29 @@ export class ConfirmedFunctions {
     this.lost = confirmed
       .map((line) => line.replace(/^-/, ''))
       .filter((name) => name !== '' && !own.includes(name));
-    if (stored !== this.#text) this.#save();
-  }
-
-  confirm(names: readonly string[]): void {
-    this.unconfirmed = this.unconfirmed.filter((name) => !names.includes(name));
+    this.#stored = stored;
     this.#save();
   }
 
   /**
-   * Withdraws only date rules. A member that has lost a user's function stops at the command instead of diverging, and
-   * needs the name in its file for that (`lost-functions.ts`).
+   * Only date rules lose their confirmation. A member that has lost a user's function stops at the command instead of
+   * diverging, and needs the name in its file for that (`lost-functions.ts`).
    */
-  withdraw(lacking: readonly string[]): void {
-    const names = DATE_RULES.filter((name) => lacking.includes(name) && !this.unconfirmed.includes(name));
-    if (names.length === 0) return;
-    this.unconfirmed = [...this.unconfirmed, ...names];
+  review(isLacking: (name: string) => boolean): void {
+    const isOpen = (name: string): boolean => this.unconfirmed.includes(name) || DATE_RULES.includes(name);
+    this.unconfirmed = this.#own.filter((name) => isOpen(name) && isLacking(name));
     this.#save();
   }
 
   #save(): void {
-    this.saved = this.saved.then(() => replaceFile(this.#disk, this.#path, this.#text)).catch(() => {});
+    const text = this.#text;
+    if (text === this.#stored) return;
+    this.#stored = text;
+    this.saved = this.saved
+      .then(() => replaceFile(this.#disk, this.#path, text))
+      .catch(() => {
+        this.#stored = undefined;
+      });
   }
 
   get #text(): string {

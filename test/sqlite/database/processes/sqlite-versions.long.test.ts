@@ -116,10 +116,11 @@ it('a member that is down counts as different until the leader has seen it with 
     await cluster.client().execute(INSERT, CHANGED);
   }));
 
-it('the leader remembers through its own restart that a member has other dates, until they agree again', () =>
+it.each(['restarted', 'wiped'])('the leader remembers through its restart the dates of a %s member', (how) =>
   play(async (cluster) => {
     const writeWithoutThird = async (third: string) => {
       await cluster.lead('n1');
+      if (how === 'wiped') await cluster.wipe('n3');
       await deploy(cluster, third, ['n3']);
       await cluster.nodes.get('n3').close();
       cluster.nodes.delete('n3');
@@ -131,7 +132,8 @@ it('the leader remembers through its own restart that a member has other dates, 
     await deploy(cluster, '3.53.4');
     await expect(writeWithoutThird('3.54.1')).rejects.toThrow('n3 has not reported');
     await writeWithoutThird('3.53.4');
-  }));
+  }),
+);
 
 it('a member with other dates no longer counts after its removal, even if another member is down later', () =>
   play(async (cluster) => {
