@@ -24,7 +24,8 @@ try {
       const changes = hardState === null ? {} : { hardState };
       hardState = null;
       await log.write({ ...request, ...changes });
-      process.stdout.write(`ack ${mine} ${term}\n`);
+      // If the reader is slow, lines wait inside this process, and a kill loses them. So each writer waits for its line.
+      await new Promise((resolve) => process.stdout.write(`ack ${mine} ${term}\n`, resolve));
     }
   };
   await Promise.all([write(), write(), write(), write()]);
