@@ -66,7 +66,8 @@ export async function realCluster(specs: readonly MemberSpec[], replicate = 'wri
       module,
       directory: join(folder, id),
       node: specs.length > 1 ? { raft } : {},
-      sql: { driver: sqliteDriverName },
+      // The tests are about memory, so a large write must not meet its time limit first.
+      sql: { driver: sqliteDriverName, writeTimeoutMs: 50_000, client: { timeoutMs: 120_000 } },
     };
     const child = fork(MEMBER, [JSON.stringify(options)], {
       execArgv: [`--max-old-space-size=${heapMiB}`],
