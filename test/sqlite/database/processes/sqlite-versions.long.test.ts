@@ -1,3 +1,5 @@
+import { mkdirSync, readFileSync, rmdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { Deployments, FIRST } from '../../migrations/deployments.ts';
 import { driverWith } from '../drivers.ts';
@@ -134,6 +136,27 @@ it.each(['restarted', 'wiped'])('the leader remembers through its restart the da
     await writeWithoutThird('3.53.4');
   }),
 );
+
+it('a leader that cannot store a difference of dates refuses meanwhile, and stores it later', () =>
+  play(async (cluster) => {
+    await deploy(cluster, '3.53.4');
+    await cluster.lead('n1');
+    const file = join(cluster.disks.get('n1').files.directory, 'functions.txt');
+    const confirmed = readFileSync(file, 'utf8');
+    // The file is replaced through this name, so a directory there makes each write fail.
+    mkdirSync(`${file}.new`);
+    await deploy(cluster, '3.54.1', ['n3']);
+    await expect(cluster.client().execute(INSERT, CHANGED)).rejects.toThrow(REFUSAL);
+    await cluster.client().execute(INSERT, ORDINARY);
+    expect(readFileSync(file, 'utf8')).toBe(confirmed);
+    rmdirSync(`${file}.new`);
+    await cluster.sleep(5000);
+    await cluster.nodes.get('n3').close();
+    cluster.nodes.delete('n3');
+    await deploy(cluster, '3.53.4', ['n1']);
+    await cluster.lead('n1');
+    await expect(cluster.client().execute(INSERT, CHANGED)).rejects.toThrow('n3 has not reported');
+  }));
 
 it('a member with other dates no longer counts after its removal, even if another member is down later', () =>
   play(async (cluster) => {
