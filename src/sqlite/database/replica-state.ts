@@ -322,8 +322,9 @@ export class ReplicaState {
   /** This thread stages the snapshot, so that a writer that dies does not take the chunks with it. */
   async restore(chunks: AsyncIterable<Uint8Array>, meta: RestoreMeta | undefined): Promise<void> {
     const state = restoredState(meta);
+    const space = this.space.forRestore(() => this.#discardOutdated());
     try {
-      const walBytes = await this.#directory.stage(chunks, this.space);
+      const walBytes = await this.#directory.stage(chunks, space);
       await this.#replace(state.position.index, () =>
         this.link.call('install', [state, walBytes], { repeatWith: [state] }),
       );
@@ -405,13 +406,31 @@ export class ReplicaState {
     this.link.fail(new Error(why));
   }
 
-  async #replace(index: Index, replace: () => Promise<unknown>): Promise<unknown> {
+  /**
+   * Makes room for a restore. The database may be far larger than the snapshot, for example with the free pages of a
+   * rebuild, and then nothing else could ever free that space.
+   *
+   * **Why this loses nothing.** The storage has the snapshot already, and that replaces the entire state (paper 7).
+   * After a crash, the replica finds an empty database behind its snapshot, and restores that again.
+   * No query sees the empty database: the node begins none until a restore has ended, and the pool stays stopped.
+   */
+  async #discardOutdated(): Promise<void> {
+    await this.#withdraw();
+    await this.link.insist('empty', 'discard');
+  }
+
+  /** Ends the use of the database, so that its files may be replaced. */
+  async #withdraw(): Promise<void> {
     this.#watch.stop();
     await this.pool.stop();
+    this.stream.settle();
+    if (this.#phase === 'open') await this.stream.commit();
+    this.stream.resumeAt(null);
+  }
+
+  async #replace(index: Index, replace: () => Promise<unknown>): Promise<unknown> {
     try {
-      this.stream.settle();
-      if (this.#phase === 'open') await this.stream.commit();
-      this.link.onStored(null);
+      await this.#withdraw();
       const result = await replace();
       await this.#resumeAt(index);
       return result;

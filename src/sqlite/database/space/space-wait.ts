@@ -2,6 +2,7 @@ import { backoffMs } from '../../../platform/backoff.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import { sleep } from '../../../platform/timer.ts';
+import type { SpaceWaiter } from '../../files/state-directory.ts';
 
 const POLL_MS = 250;
 /** A quota does not show in the free space, so the work is also repeated without a sign of more. */
@@ -52,9 +53,17 @@ export class SpaceWait {
     } while (this.#clock.now() < retryAt && (await this.#freeBytes()) <= GROWTH_MIN * freeBytes);
   }
 
-  /** Resolves once a file of this size fits, and leaves some space for others. */
-  async untilFree(bytes: number): Promise<void> {
-    while ((await this.#freeBytes()) < 1.1 * bytes) await this.beforeRetry();
+  /** Returns the waiter of one restore. At the first shortage, it calls `makeRoom` instead of pausing. */
+  forRestore(makeRoom: () => Promise<void>): SpaceWaiter {
+    let shortages = 0;
+    const beforeRetry = (): Promise<void> => (++shortages === 1 ? makeRoom() : this.beforeRetry());
+    return {
+      beforeRetry,
+      // The file must leave some space for others.
+      untilFree: async (bytes) => {
+        while ((await this.#freeBytes()) < 1.1 * bytes) await beforeRetry();
+      },
+    };
   }
 
   onSucceeded(): void {

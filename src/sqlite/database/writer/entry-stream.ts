@@ -66,9 +66,9 @@ export class EntryStream {
     return this.#isInEntry ? null : this.#index;
   }
 
-  /** Called when a database has been opened or replaced. */
-  resumeAt(index: Index): void {
-    this.#index = index;
+  /** Called when a database has been opened or replaced, and with null before it is replaced. */
+  resumeAt(index: Index | null): void {
+    this.#index = index ?? 0;
     this.#link.onStored(index);
   }
 
