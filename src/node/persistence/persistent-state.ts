@@ -327,7 +327,7 @@ export class PersistentState {
     return this.#found;
   }
 
-  /** A restore replaces a state atomically, so one that is not quarantined stays until the snapshot is verified. */
+  /** A restore replaces the state, so one that is not quarantined stays until the snapshot is verified. */
   #isLeftToRestore({ reason }: RebuildCause, snapshotIndex: Index): boolean {
     if (reason === 'behind') return true;
     return reason === 'other-cluster' && snapshotIndex > 0 && this.#hooks.quarantine === undefined;

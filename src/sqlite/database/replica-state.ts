@@ -410,11 +410,14 @@ export class ReplicaState {
    * Makes room for a restore. The database may be far larger than the snapshot, for example with the free pages of a
    * rebuild, and then nothing else could ever free that space.
    *
-   * **Why this loses nothing.** The storage has the snapshot already, and that replaces the entire state (paper 7).
-   * After a crash, the replica finds an empty database behind its snapshot, and restores that again.
+   * **Why this loses nothing.** The storage has synced and verified the snapshot, which replaces the entire state
+   * (paper 7). So this is the one exception to the atomic `restore`. After a crash, the replica finds an empty or
+   * damaged database, and restores the snapshot again. If the snapshot is damaged by then, it needs that of a peer.
    * No query sees the empty database: the node begins none until a restore has ended, and the pool stays stopped.
    */
   async #discardOutdated(): Promise<void> {
+    // Without a journal, an empty database would make the member forget which of its migrations were applied.
+    if (this.status.view.plan.commandFormat === 1) return;
     await this.#withdraw();
     await this.link.insist('empty', 'discard');
   }

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Writer } from '../../../../src/sqlite/database/writer/writer.ts';
-import { type Deployments, step } from '../../migrations/deployments.ts';
-import { insertPages, type Member, MIB, onSharedDisks, PAGE, SCHEMA } from './shared-disks.ts';
+import { Deployments, step } from '../../migrations/deployments.ts';
+import { insertPages, Member, MIB, PAGE, SCHEMA } from './shared-disks.ts';
 
 /** The size of the outdated database. The leader's is twice as large. */
 const PAGES = 250;
@@ -12,8 +12,17 @@ const COUNT = 'SELECT count(*) FROM bulk';
  * Lets the third member miss entries that only the leader's snapshot has then, and restarts it after `limit`. The
  * member must have caught up after `script`.
  */
-const catchingUp = (limit: (n3: Member) => void, script: (cluster: Deployments, n3: Member) => unknown) =>
-  onSharedDisks({ sizesMiB: [40, 40, 40] }, async (cluster, _n1, _n2, n3) => {
+const catchingUp = (
+  { limit, hasJournal = true }: { limit: (n3: Member) => void; hasJournal?: boolean },
+  script: (cluster: Deployments, n3: Member) => unknown,
+) =>
+  Deployments.play(async (cluster) => {
+    const [, , n3] = cluster.ids.map((id) => new Member(cluster, id, 40 * MIB, {}));
+    cluster.isEarlierRelease = !hasJournal;
+    await cluster.deploy(SCHEMA);
+    cluster.isEarlierRelease = false;
+    await cluster.deploy(SCHEMA);
+    await cluster.lead('n1');
     const db = cluster.client();
     await db.execute(insertPages(PAGES));
     await cluster.sleep(2000);
@@ -48,7 +57,7 @@ it.each([
 ])("a member that restores the leader's snapshot $name", ({ limit, deletions }) => {
   const empty = vi.spyOn(Writer.prototype, 'empty');
   onTestFinished(() => empty.mockRestore());
-  return catchingUp(limit, (_, n3) => {
+  return catchingUp({ limit }, (_, n3) => {
     expect(n3.events).toEqual([]);
     expect(empty).toHaveBeenCalledTimes(deletions);
   });
@@ -57,7 +66,7 @@ it.each([
 it.each(['nothing', 'the death of its writer', 'a restart'])(
   'a member without room even then pauses, shows no empty database, and resumes after %s',
   (fault) =>
-    catchingUp(leaveFree(2.7), async (cluster, n3) => {
+    catchingUp({ limit: leaveFree(2.7) }, async (cluster, n3) => {
       if (fault === 'the death of its writer') n3.files.writer.kill();
       if (fault === 'a restart') {
         await n3.node.close();
@@ -77,3 +86,11 @@ it.each(['nothing', 'the death of its writer', 'a restart'])(
       expect(n3.events).not.toContain('stopped');
     }),
 );
+
+it('a member without a journal keeps its outdated database, and with it the record of its migrations', () =>
+  catchingUp({ limit: leaveFree(3.7), hasJournal: false }, async (cluster, n3) => {
+    expect(n3.isPaused).toBe(true);
+    expect(n3.files.sizeOf('state.db')).toBeGreaterThan(OUTDATED_BYTES);
+    n3.device.resize(40 * MIB);
+    await cluster.sleep(5000);
+  }));
