@@ -22,6 +22,7 @@ interface Options {
   readonly dir: string;
   readonly backend: 'files' | 'level';
   readonly snapshotEntries: number;
+  readonly electionTimeout: number;
   readonly clockDrift?: number;
   readonly logLevel: string;
 }
@@ -62,6 +63,12 @@ const program = new CommandLine('kv-server')
   )
   .option('--snapshot-entries <n>', 'take a snapshot every n entries', parseCount, 10_000)
   .option(
+    '--election-timeout <ms>',
+    'wait at least this long for a leader before an election',
+    parseCount,
+    500,
+  )
+  .option(
     '--clock-drift <ratio>',
     'enable lease reads, assuming that member clocks drift apart by at most this ratio, such as 0.1',
     parseRatio,
@@ -85,9 +92,12 @@ async function serve(options: Options): Promise<void> {
       keepEntries: Math.min(1_000, options.snapshotEntries),
     }),
     metadata: { http: self.http },
-    ...(options.clockDrift === undefined
-      ? {}
-      : { readConsistency: 'lease', raft: { clockDriftMaxRatio: options.clockDrift } }),
+    raft: {
+      electionTimeoutMinMs: options.electionTimeout,
+      electionTimeoutMaxMs: 2 * options.electionTimeout,
+      ...(options.clockDrift !== undefined && { clockDriftMaxRatio: options.clockDrift }),
+    },
+    ...(options.clockDrift !== undefined && { readConsistency: 'lease' }),
     ...(options.members && { bootstrap: { members: options.members.map(addressOf) } }),
     ...(options.join && { join: { seeds: options.join.map(addressOf) } }),
     logger,

@@ -5,6 +5,8 @@ import { clusterPerTest } from './cluster-per-test.ts';
 import { eventually, KvCluster } from './kv-cluster.ts';
 
 const WRITES = 200;
+/** The counts assume one leader throughout, although other tests can keep it from the processor for half a second. */
+const STEADY_LEADER = ['--election-timeout', '3000'];
 
 const startCluster = clusterPerTest();
 
@@ -106,7 +108,7 @@ async function put(running: KvCluster, id: string, key: string): Promise<number>
 it('GET /metrics reflects the activity of real processes, under load and while one replica is down', {
   timeout: 120_000,
 }, async () => {
-  const running = await startCluster((directory) => KvCluster.start(directory, 'files'));
+  const running = await startCluster((directory) => KvCluster.start(directory, 'files', STEADY_LEADER));
   const leader = await running.leader();
   const [follower, victim] = running.members.map(({ id }) => id).filter((id) => id !== leader);
   if (follower === undefined || victim === undefined) throw new Error('no followers');
