@@ -20,6 +20,7 @@ const releases = {
   '0.10.0': 'bdf1678a2b779637743c4d0b25400668a63ec201',
   '0.11.0': 'c564d5a5704bae1875c116a184d8b8fcc80d8b79',
   '0.12.0': '4abfdae39a20a1089e9042b9a283076ade7b5221',
+  '0.13.0': '77c1c8dfc87ac333d359203f459f6903424dbf57',
 } as const;
 
 export type ReleaseName = keyof typeof releases;

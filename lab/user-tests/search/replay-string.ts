@@ -24,7 +24,7 @@ export function parseReplay(text: string): Replay | null {
   return { seed: Number(seed), number: Number(number), ids: ids.split(':').slice(1).map(Number) };
 }
 
-export const REPLAY_EXPECTED = "the string from a failure's message, such as '42:7:0@0.13.0'";
+export const REPLAY_EXPECTED = "the string from a failure's message, such as '42:7:0@0.14.0'";
 
 export const isReplay = (text: unknown): boolean => typeof text === 'string' && parseReplay(text) !== null;
 

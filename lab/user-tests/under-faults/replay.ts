@@ -71,6 +71,6 @@ export function parseReplay(text: string): Replay {
   if (kind === 'large' && rest !== undefined) return { kind, ...common, count: Number(rest) };
   if ((kind === 'long' || kind === 'walk') && rest === undefined) return { kind, ...common };
   throw new RangeError(
-    `replay: expected the replay string from a failure message, such as "cluster:42/c0#9f3a61c7@0.13.0", found ${JSON.stringify(text)}`,
+    `replay: expected the replay string from a failure message, such as "cluster:42/c0#9f3a61c7@0.14.0", found ${JSON.stringify(text)}`,
   );
 }
