@@ -183,6 +183,17 @@ groups:
           summary: The {{ $labels.role }} certificate of replica {{ $labels.replica }} expires soon or has expired.
           description: No connection can be made with an expired certificate. Renew it, as in docs/guide/tls.md.
 
+      - alert: KontikiRevokedListInvalid
+        expr: max without (group) (transport_revoked_list_invalid) == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Replica {{ $labels.replica }} cannot use all of its list of revoked callers.
+          description: >-
+            It may accept a revoked caller. `kontiki status` names the mistake. Correct the list before the replica
+            restarts, as in docs/guide/credentials.md.
+
       - alert: KontikiPlainAccepted
         expr: max without (group) (transport_plain_accepted) == 1
         for: 1h

@@ -12,6 +12,16 @@ metadata:
 data:
   # The name of a member's pod is its host name, and so its id.
   KONTIKI_ENDPOINTS: app-0=app-0.members:7001,app-1=app-1.members:7001,app-2=app-2.members:7001
+  KONTIKI_REVOKED_FILE: /revoked/callers
+---
+# To revoke a credential, add its name below, and apply this file again. The members need no restart.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: revoked
+data:
+  callers: |
+    # One revoked caller on each line, as NAME or NAME@DATE
 ---
 # This Service gives each member a stable DNS name.
 apiVersion: v1
@@ -92,8 +102,10 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: tmp, mountPath: /tmp}
+            - {name: revoked, mountPath: /revoked, readOnly: true} # A `subPath` would never be updated.
       volumes:
         - {name: tmp, emptyDir: {}}
+        - {name: revoked, configMap: {name: revoked}}
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -9,6 +9,8 @@
 x-environment: &environment
   KONTIKI_ENDPOINTS: n1=n1:7001,n2=n2:7001,n3=n3:7001
   KONTIKI_SECRET: ${KONTIKI_SECRET:?create it as the top of compose.yaml shows}
+  # To revoke a credential, add its name to revoked/callers. A mount of that file alone would miss a replacement.
+  KONTIKI_REVOKED_FILE: /revoked/callers
 
 x-instance: &instance
   build: .
@@ -27,19 +29,19 @@ services:
     <<: *instance
     hostname: n1
     ports: ['127.0.0.1:8001:8001']
-    volumes: ['n1:/data']
+    volumes: ['n1:/data', './revoked:/revoked:ro']
 
   n2:
     <<: *instance
     hostname: n2
     ports: ['127.0.0.1:8002:8001']
-    volumes: ['n2:/data']
+    volumes: ['n2:/data', './revoked:/revoked:ro']
 
   n3:
     <<: *instance
     hostname: n3
     ports: ['127.0.0.1:8003:8001']
-    volumes: ['n3:/data']
+    volumes: ['n3:/data', './revoked:/revoked:ro']
 
   # A client has no data, so you can run any number: docker compose up --detach --scale client=5
   # To limit its rights, give it a credential as its KONTIKI_SECRET: node_modules/kontiki/docs/guide/credentials.md

@@ -606,6 +606,11 @@ export const metricCatalogue = {
     unit: 'count',
     help: 'It is 1 while a member with a secret or certificates also accepts connections without them, because of KONTIKI_PLAIN or the option plain.',
   },
+  transport_revoked_list_invalid: {
+    kind: 'gauge',
+    unit: 'count',
+    help: "It is 1 while a member's list of revoked callers cannot be read or has a mistake, so that a revocation may have no effect.",
+  },
   transport_certificate_expiry_timestamp_seconds: {
     kind: 'gauge',
     unit: 'seconds',

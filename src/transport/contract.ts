@@ -230,7 +230,7 @@ export type TransportEvent =
 
 /**
  * `untrusted` means that a member with the same `tls` options would refuse this endpoint's certificate, and `revoked-list` that
- * the list of revoked callers cannot be read.
+ * the list of revoked callers cannot be read, or has a mistake.
  */
 export type CertificateProblem = 'expiring' | 'expired' | 'not-yet-valid' | 'untrusted' | 'revoked-list';
 
@@ -258,17 +258,17 @@ export type HandshakeRefusal =
   /** A client connected to a node that does not serve clients. */
   | 'not-served';
 
-/** The message and connection statistics of a transport endpoint, counted since it was opened. */
 /** One member's view of the holders of credentials. */
 export interface CallerStatus {
   /** The names of the callers that are connected to it, sorted. */
   readonly connected: readonly string[];
   /** The entries of `revoked` that are in effect, sorted. */
   readonly revoked: readonly string[];
-  /** Why the latest list of revoked callers is not in effect, or null. */
+  /** Why the latest list of revoked callers could only add to those entries, or null. */
   readonly revokedProblem: string | null;
 }
 
+/** The message and connection statistics of a transport endpoint, counted since it was opened. */
 export interface TransportStats {
   /**
    * Messages accepted into a send queue. Queued messages that are lost when a connection breaks are not

@@ -11,6 +11,7 @@ import { ServedCluster } from '../client/served-cluster.ts';
 import { insertPages, onSharedDisks } from '../sqlite/database/space/shared-disks.ts';
 import { SimulatedHosts } from '../support/simulated-hosts.ts';
 import { certificateOf } from '../transport/certificates.ts';
+import { SECRET } from '../transport/secrets.ts';
 import { evaluate, type Scrape, type Series, secondsOf } from './promql.ts';
 
 const rules: { alert: string; expr: string; for?: string }[] = parse(
@@ -216,12 +217,28 @@ it.each([
   }
 });
 
+it('KontikiRevokedListInvalid fires while the list has a mistake', async () => {
+  const served = new ServedCluster();
+  try {
+    const revoked = ['old'];
+    const { node } = await served.openAlone('n1', { secret: SECRET, revoked: () => revoked });
+    const firing = async () =>
+      evaluate(ruleOf('KontikiRevokedListInvalid').expr, [{ atS: 0, series: await seriesOf([node]) }]);
+    expect(await firing()).toHaveLength(0);
+    revoked.push('worker@yesterday');
+    await expect.poll(firing, { timeout: 30_000 }).toHaveLength(1);
+  } finally {
+    await served.close();
+  }
+});
+
 it('every alert on replicas is tested', () => {
   const tested = [
     ...Object.keys(causes),
     'KontikiSqlRoomLow',
     'KontikiCertificateExpiring',
     'KontikiPlainAccepted',
+    'KontikiRevokedListInvalid',
   ];
   // promtool.long.test.ts tests these, because `evaluate` lacks their functions.
   tested.push('KontikiHandlerFailing', 'KontikiTasksDead', 'KontikiTasksWaiting');

@@ -94,6 +94,7 @@ const cases: Case[] = [
     [2],
     [1],
   ],
+  ['KontikiRevokedListInvalid', { transport_revoked_list_invalid: '0 1x2 0' }, [2], [0, 1, 4]],
   [
     'KontikiPlainAccepted',
     { 'transport_plain_accepted{group="a"}': '0 1x62 0', 'transport_plain_accepted{group="b"}': '0 1x62 0' },

@@ -133,6 +133,8 @@ it('a revocation in the file ends the connections of that caller, and an unreada
   await expect(early.who()).rejects.toMatchObject({ reason: 'not-trusted' });
   expect(await other.who()).toEqual(['other', null, 0]);
   expect(member.log.join('\n')).toContain('keeping the previous list of revoked callers');
+  const [node] = await member.metrics.nodes();
+  expect(node.metrics().transport_revoked_list_invalid).toBe(1);
 });
 
 it('a member does not start with a credential, and no message shows one', async () => {

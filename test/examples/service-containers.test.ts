@@ -1,8 +1,12 @@
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
+import { initCommand } from '../../cli/lab/starting/init.ts';
 import { memberSettings } from '../../src/service/settings.ts';
 import { newSecret } from '../../src/transport/tcp/tls/secret.ts';
+import { testMachine } from '../lab/cli/test-machine.ts';
+import { temporaryFolder } from '../support/folders.ts';
 
 const read = (file: string) =>
   readFileSync(new URL(`../../examples/service/${file}`, import.meta.url), 'utf8');
@@ -26,11 +30,21 @@ it.each(['n1', 'n2', 'n3', 'client'])(
   (name) => {
     const container = parse(read('compose.yaml'), { merge: true }).services[name];
     expect(container.environment.KONTIKI_SECRET).toMatch(/^\$\{KONTIKI_SECRET:\?[^}]+\}$/);
-    const variables = { ...image, ...container.environment, KONTIKI_SECRET: newSecret() };
+    const project = temporaryFolder();
+    initCommand({ folder: project, template: 'service' }, testMachine());
+    const KONTIKI_REVOKED_FILE = join(project, container.environment.KONTIKI_REVOKED_FILE);
+    const variables = {
+      ...image,
+      ...container.environment,
+      KONTIKI_SECRET: newSecret(),
+      KONTIKI_REVOKED_FILE,
+    };
     const { listen } = memberSettings({ id: container.hostname }, variables);
     expect(listen).toBe(name === 'client' ? null : '0.0.0.0:7001');
     expect(container.read_only).toBe(true);
-    expect(container.volumes).toEqual(name === 'client' ? undefined : [`${name}:/data`]);
+    expect(container.volumes).toEqual(
+      name === 'client' ? undefined : [`${name}:/data`, './revoked:/revoked:ro'],
+    );
   },
 );
 
@@ -48,7 +62,7 @@ it("the StatefulSet's pods are the members, and no two share a machine", () => {
   const { metadata, spec } = objectOf('StatefulSet');
   const { members } = memberSettings(
     { id: `${metadata.name}-0` },
-    { ...image, ...objectOf('ConfigMap').data },
+    { ...image, ...objectOf('ConfigMap').data, KONTIKI_REVOKED_FILE: undefined },
   );
   expect(members).toHaveLength(spec.replicas);
   expect(members?.[2]?.address).toBe(`${metadata.name}-2.${spec.serviceName}:7001`);
@@ -56,6 +70,19 @@ it("the StatefulSet's pods are the members, and no two share a machine", () => {
     { topologyKey: 'kubernetes.io/hostname', labelSelector: spec.selector },
   ]);
   expect(objectOf('PodDisruptionBudget').spec.selector).toEqual(spec.selector);
+});
+
+it('the pods of the members mount the folder of their list of revoked callers, which revokes none', () => {
+  const { volumes, containers } = objectOf('StatefulSet').spec.template.spec;
+  const { data } = objects.find(({ kind, metadata }) => kind === 'ConfigMap' && metadata.name === 'revoked');
+  expect(objectOf('ConfigMap').data.KONTIKI_REVOKED_FILE).toBe('/revoked/callers');
+  expect(containers[0].volumeMounts).toContainEqual({
+    name: 'revoked',
+    mountPath: '/revoked',
+    readOnly: true,
+  });
+  expect(volumes).toContainEqual({ name: 'revoked', configMap: { name: 'revoked' } });
+  expect(data.callers).toMatch(/^#.*\n$/);
 });
 
 it.each(['StatefulSet', 'Deployment'])('the pods of the %s are restricted and read-only', (kind) => {

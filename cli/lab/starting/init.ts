@@ -94,6 +94,7 @@ export function initCommand(
     // These steps read the user's files. They come first, so that the command can be repeated after it has refused one.
     const others = writeGitIgnore(folder, compiled !== undefined);
     if (files.includes('Dockerfile')) others.push(...writeDockerIgnore(folder));
+    if (programs.includes('compose.yaml')) others.push(...writeRevokedList(folder));
     if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder, chosen));
     for (const file of programs) copyFileSync(join(source, file), join(folder, file));
     for (const name of folders) copyFolder(join(source, name), join(folder, name));
@@ -145,6 +146,16 @@ function writeManifest(folder: string, { packages, chaos, compiled }: Template):
   const copy = join(folder, basename(tarball));
   if (!existsSync(copy)) copyFileSync(tarball, copy);
   return ['package.json', basename(tarball)];
+}
+
+/** compose.yaml mounts the folder of this list, and a member does not start without the list. */
+function writeRevokedList(folder: string): string[] {
+  const name = 'revoked/callers';
+  const path = join(folder, name);
+  if (existsSync(path)) return [];
+  mkdirSync(join(folder, 'revoked'), { recursive: true });
+  writeFileSync(path, '# One revoked caller on each line, as NAME or NAME@DATE\n');
+  return [name];
 }
 
 function copyFolder(from: string, to: string): void {

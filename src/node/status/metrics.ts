@@ -214,6 +214,7 @@ export function metricsOf(
     transport_admin_refused_total: admin.refused,
     transport_queued_bytes: transport.queuedBytes,
     transport_plain_accepted: transport.plain === undefined ? 0 : 1,
+    transport_revoked_list_invalid: bit(typeof transport.callers?.revokedProblem === 'string'),
     transport_certificate_expiry_timestamp_seconds: earliestExpiries(transport.certificates ?? []),
 
     storage_writes_pending: storage.pendingWrites,

@@ -71,7 +71,7 @@ export class ConnectedCallers {
     const { problem } = this.#revocations;
     if (problem !== null && problem !== earlier)
       this.#onProblem(
-        `keeping the previous list of revoked callers, because the new one is invalid: ${problem}`,
+        `keeping the previous list of revoked callers, and adding any valid entries of the new one: ${problem}`,
       );
   }
 }

@@ -14,7 +14,7 @@ export function unreadLists(members: readonly MemberView[]): CallerFinding[] {
   return members.flatMap(({ id, status }) => {
     const problem = status?.callers?.revokedProblem ?? null;
     if (problem === null) return [];
-    const message = `${id} keeps its previous list of revoked callers, because the new one is invalid: ${problem}.`;
+    const message = `${id} keeps its previous list of revoked callers, and adds any valid entries of the new one: ${problem}.`;
     return {
       kind: 'revoked-unreadable',
       member: id,
