@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import type { Readable } from 'node:stream';
 import type { ClientOptions } from '../src/client/index.ts';
 import { NotUtf8 } from '../src/platform/bytes/utf8-text.ts';
-import { hideCredentials } from '../src/platform/hidden-credentials.ts';
+import { hideCredentials, hidePassphrases } from '../src/platform/hidden-credentials.ts';
 import { printableBlock } from '../src/platform/printable.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 
@@ -134,9 +134,14 @@ export function refuse(
   verb = 'run',
 ): ExitCode {
   env.printError(
-    `${problems.map((problem) => printableBlock(hideCredentials(problem))).join('\n')}\nNothing was ${verb}. See \`kontiki ${command} --help\` for usage.\n`,
+    `${problems.map((problem) => printableBlock(hideSettings(problem, env))).join('\n')}\nNothing was ${verb}. See \`kontiki ${command} --help\` for usage.\n`,
   );
   return exitCode.badInput;
+}
+
+/** Hides whatever could be a misplaced secret in a message about the settings. */
+export function hideSettings(message: string, { variables }: CliEnvironment): string {
+  return hidePassphrases(hideCredentials(message), variables);
 }
 
 export function messageOf(error: unknown): string {

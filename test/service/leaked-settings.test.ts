@@ -105,7 +105,7 @@ describe.each([
 
 it('an error shows neither the password of a URL nor the beginning of a secret in a shortened value', () => {
   expect(errorOf({ KONTIKI_ENDPOINTS: 'a=https://me:hunter2@one:1' })).toContain('me:[not shown]@one:1');
-  expect(errorOf({ KONTIKI_PLAIN: `${'x'.repeat(60)} ${HEX}` })).toContain('x [not shown]...');
+  expect(errorOf({ KONTIKI_PLAIN: `${'x '.repeat(30)}${HEX}` })).toContain('x [not shown]...');
 });
 
 it.each(['member;SESSION_KEY=', 'memberAPI_TOKEN=', 'member kontiki_secret=', 'member KONTIKI_SECRET = '])(
@@ -113,11 +113,40 @@ it.each(['member;SESSION_KEY=', 'memberAPI_TOKEN=', 'member kontiki_secret=', 'm
   (start) => expect(errorOf({ KONTIKI_ROLE: `${start}hunter2` })).toContain(`${start}[not shown]`),
 );
 
+describe.each([
+  'correct-horse-battery-staple-on-the-raft',
+  `correct-horse-${'battery-staple-'.repeat(8)}`,
+  'correct-horse;battery-staple@on=the.raft!',
+  `correct-horse-${HEX}`,
+  'correct-horse-battery-staple-on-the-raft,battery-staple-of-the-second-secret-of-a-rotation-that-is-long',
+])('the passphrase %s in the wrong place', (passphrase) => {
+  const expectHidden = (text: string): void => {
+    expect(text).toContain('[not shown]');
+    expect(text).not.toMatch(/horse|staple/);
+  };
+
+  it.each(['ID', 'ROLE', 'ENDPOINTS', 'CERTS', 'PLAIN', 'LISTEN', 'INSECURE', 'REVOKED_FILE'])(
+    'is not shown by a start, in KONTIKI_%s',
+    (name) => expectHidden(errorOf({ [`KONTIKI_${name}`]: passphrase })),
+  );
+
+  it.each(['id', 'certs', 'endpoints'])('is not shown by a start, in the option %s', (name) =>
+    expectHidden(errorOf({}, { [name]: passphrase })),
+  );
+
+  it.each(['ENDPOINTS', 'CERTS', 'CONFIG', 'TIMEOUT'])(
+    'is not shown by a command, in KONTIKI_%s',
+    async (name) => expectHidden(await refusalOf({ [`KONTIKI_${name}`]: passphrase })),
+  );
+});
+
 it.each([
-  `/var/lib/docker/volumes/${HEX}`,
-  'theCertificatesOfTheProductionClusterInTheEast',
-  '/srv/ACME/PRODUCTION/EAST/certificates',
-  'THE_CERTIFICATES_OF_THE_PRODUCTION_CLUSTER',
-])('an error shows the harmless value %s', (KONTIKI_CERTS) =>
-  expect(errorOf({ KONTIKI_CERTS })).toContain(KONTIKI_CERTS.slice(0, 70)),
+  ['CERTS', `/var/lib/docker/volumes/${HEX}`],
+  ['CERTS', './theCertificatesOfTheProductionClusterInTheEast'],
+  ['CERTS', '/srv/ACME/PRODUCTION/EAST/certificates'],
+  ['CERTS', 'CERTIFICATES_OF_THE_EAST_REGION'],
+  ['ENDPOINTS', 'a=kontiki-0.members.default.svc.cluster.local'],
+  ['ENDPOINTS', 'kontiki-0.members.default.svc.cluster.local:7001'],
+])('an error about KONTIKI_%s shows the harmless value %s', (name, value) =>
+  expect(errorOf({ [`KONTIKI_${name}`]: value })).toContain(value.slice(0, 70)),
 );

@@ -2,10 +2,10 @@ import { MEMBERSHIP_TIMEOUT_MS } from '../../../src/client/admin/admin.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import { sleep } from '../../../src/platform/timer.ts';
-import { type CliEnvironment, interruptible } from '../../environment.ts';
+import { type CliEnvironment, hideSettings, interruptible } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { type ConnectionArguments, type ConnectionOptions, resolveConnection } from './connection.ts';
-import { failureOf, InvalidInput } from './failures.ts';
+import { failureOf, InvalidInput, inputProblemsOf } from './failures.ts';
 import { Output } from './output.ts';
 import { type ScopeArguments, type Scoped, scopeOf } from './service-scope.ts';
 import { type Api, checkTarget } from './target-check.ts';
@@ -86,11 +86,16 @@ export function clusterCommand(
       const code = await work({ ...target, output, clock: env.clientPlatform?.clock ?? nodeClock(), signal });
       return code === exitCode.ok && target.conflict !== null ? exitCode.degraded : code;
     } catch (error) {
-      return reportFailure(error, name, args.group, { output, signal });
+      return reportFailure(withoutPassphrases(error, env), name, args.group, { output, signal });
     } finally {
       output.clearProgress();
     }
   });
+}
+
+function withoutPassphrases(error: unknown, env: CliEnvironment): unknown {
+  const problems = inputProblemsOf(error);
+  return problems === null ? error : new InvalidInput(...problems.map((one) => hideSettings(one, env)));
 }
 
 /** Prints why a command has failed, and returns its exit code. An unexpected error is thrown again. */

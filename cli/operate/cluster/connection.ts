@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { ConnectOptions, TlsOptions } from '../../../src/client/index.ts';
-import { hideCredentials, isSecretVariable } from '../../../src/platform/hidden-credentials.ts';
+import { isSecretVariable } from '../../../src/platform/hidden-credentials.ts';
 import { printable } from '../../../src/platform/printable.ts';
 import {
   type CertificateFile,
@@ -18,7 +18,7 @@ import { standaloneFileIn } from '../../../src/service/inputs/standalone-file.ts
 import { normalisePastedText } from '../../../src/tooling/pasted-text.ts';
 import { tcpAddressMistake } from '../../../src/transport/tcp/address-mistake.ts';
 import type { Secret } from '../../../src/transport/tcp/tls/secret.ts';
-import { type CliEnvironment, FileRefused, messageOf } from '../../environment.ts';
+import { type CliEnvironment, FileRefused, hideSettings, messageOf } from '../../environment.ts';
 import { durationOption } from '../../option-values.ts';
 import { holdsPem } from '../../secrets.ts';
 import { shellWord } from './output.ts';
@@ -242,7 +242,7 @@ function checkEndpoints(found: Found | undefined, env: CliEnvironment, problems:
 }
 
 function warn(warnings: readonly string[], env: CliEnvironment): void {
-  for (const warning of warnings) env.printError(`Warning: ${hideCredentials(warning)}\n`);
+  for (const warning of warnings) env.printError(`Warning: ${hideSettings(warning, env)}\n`);
 }
 
 function pemProblems(name: string, found: Found | undefined): string[] {

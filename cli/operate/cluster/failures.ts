@@ -85,14 +85,20 @@ const WRONG_TARGET: ReadonlyMap<string | null, string> = new Map([
   ],
 ]);
 
+/** Returns null unless the error is about the command's input. */
+export function inputProblemsOf(error: unknown): readonly string[] | null {
+  if (error instanceof FileRefused) return [error.message];
+  return error instanceof InvalidInput || error instanceof InvalidOptions ? error.problems : null;
+}
+
 /** Returns the message and exit code for an error, or null if the error is unexpected, and so is a bug. */
 export function failureOf(error: unknown, command: string, group?: string): Failure | null {
-  if (error instanceof InvalidInput || error instanceof InvalidOptions || error instanceof FileRefused) {
-    const problems = error instanceof FileRefused ? [error.message] : error.problems.map(inTermsOfFlags);
+  const problems = inputProblemsOf(error);
+  if (problems !== null) {
     return {
       code: 'KONTIKI_INVALID_INPUT',
       reason: null,
-      message: withoutSecrets(hideCredentials(problems.join('; '))),
+      message: withoutSecrets(hideCredentials(problems.map(inTermsOfFlags).join('; '))),
       advice: `Nothing was changed. See \`kontiki ${command} --help\` for usage.`,
       exitCode: exitCode.badInput,
     };
