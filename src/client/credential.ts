@@ -1,5 +1,5 @@
 import { assertOptions } from '../common/option-checks.ts';
-import { CALLER_NAME, GRANT_FORMS, isGrant } from '../platform/grants.ts';
+import { CALLER_NAME, GRANT_FORMS, hasLeftOver, isGrant } from '../platform/grants.ts';
 import { nodeClock } from '../platform/system/node-clock.ts';
 import { anInteger, expecting, formatValue, type OptionTable, required } from '../raft/option-validation.ts';
 import { aClusterSecret, credentialFor } from '../transport/tcp/tls/secret.ts';
@@ -24,13 +24,21 @@ export const VALID_FOR_MS_MAX = 2 ** 42;
 export function aGrantList(option: string, grants: unknown): string[] {
   if (!Array.isArray(grants) || grants.length === 0)
     return [`${option}: expected a list of at least one grant`];
-  const invalid = [...grants].filter((grant) => !isGrant(grant));
-  if (invalid.length > 0)
-    return invalid.map((grant) => `${option}: expected ${GRANT_FORMS}, found ${formatValue(grant)}`);
+  const problems = [...grants].flatMap((grant) => aGrant(option, grant));
+  if (problems.length > 0) return problems;
   if (Buffer.byteLength(JSON.stringify(grants)) <= GRANTS_BYTES_MAX) return [];
   return [
     `${option}: the grants may have at most ${GRANTS_BYTES_MAX} bytes in all; cover several names with a prefix and *`,
   ];
+}
+
+function aGrant(option: string, grant: unknown): string[] {
+  const found = formatValue(grant);
+  if (typeof grant === 'string' && hasLeftOver(grant))
+    return [
+      `${option}: expected one grant, found ${found}; give each separately, without a comma or a space around its name`,
+    ];
+  return isGrant(grant) ? [] : [`${option}: expected ${GRANT_FORMS}, found ${found}`];
 }
 
 export const aCallerName = expecting(

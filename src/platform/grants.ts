@@ -20,6 +20,13 @@ export const GRANT_FORMS =
 
 export const isGrant = (text: unknown): boolean => typeof text === 'string' && GRANT.test(text);
 
+/**
+ * Whether a text has the rest of a list after its grant, which would count as part of the name. A key may have commas and spaces, so
+ * they are left over only at the ends of the name, or before another kind.
+ */
+export const hasLeftOver = (text: string): boolean =>
+  /^\w+:\s|[\s,;]$|[\s,;|]["']?(call|read|write|lock|job|user|sql|admin):/.test(text);
+
 /** Returns the names and prefixes that a caller's grants of one kind have. */
 export function patternsOf({ grants }: NamedCaller, kind: GrantKind): string[] {
   return grants.flatMap((grant) => (grant.startsWith(`${kind}:`) ? grant.slice(kind.length + 1) : []));

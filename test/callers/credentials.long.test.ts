@@ -25,7 +25,14 @@ async function open(id, endpoints, transport = { secret: SECRET }) {
 it.each([
   [{ allow: ['call'] }, 'found "call"'],
   [{ allow: ['read:a*b'] }, 'found "read:a*b"'],
-  [{ allow: ['call:claim, call:report'] }, 'expected call:NAME'],
+  [{ allow: ['call:claim,report'] }, 'expected call:NAME'],
+  [{ allow: ['call:claim, call:report'] }, 'expected one grant'],
+  [{ allow: ['read:config,write:state/*'] }, 'expected one grant, found "read:config,write:state/*"'],
+  [{ allow: ['lock:a job:b'] }, 'expected one grant'],
+  [{ allow: ['user:ada;sql:read'] }, 'expected one grant'],
+  [{ allow: ['read:config,'] }, 'expected one grant'],
+  [{ allow: ['read:config '] }, 'expected one grant'],
+  [{ allow: ['read: config'] }, 'expected one grant'],
   [{ allow: ['sql:wri*'] }, 'expected call:NAME'],
   [{ allow: [] }, 'at least one grant'],
   [{ allow: Array.from({ length: 1000 }, (_, at) => `read:${at}`) }, 'at most 8000 bytes'],
@@ -34,6 +41,17 @@ it.each([
 ])('no credential is made with invalid options (%#)', (options, message) =>
   expect(credential('worker', ['call:*'], options)).rejects.toThrow(message),
 );
+
+it('the name in a grant may have commas, spaces and colons', () => {
+  const allow = [
+    'read:city/Paris, France',
+    'user:cn=ada,ou=it',
+    'user:urn:user:7',
+    'write:a,thread:1',
+    'lock:a *',
+  ];
+  return expect(credential('worker', allow)).resolves.toMatch(/^kontiki-caller\./);
+});
 
 it('a credential cannot sign another, or be the secret of a transport', async () => {
   const secret = await credential('worker', ['admin:*']);
