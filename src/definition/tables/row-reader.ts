@@ -29,7 +29,7 @@ export function glanceAtRow(row: Encoded, omitted: string): unknown {
 /** Whether the ASCII texts of the decoded row refer to the encoded one. */
 export const hasSlices = (row: Encoded): boolean => row.length <= SLICED_ROW_MAX;
 
-/** Returns one item of a row that is a list. Of the items before it, the strings are skipped and not decoded. */
+/** Returns one item of a row that is a list, or undefined if the list is shorter. Of the items before it, the strings are skipped and not decoded. */
 export function decodeItemAt(row: Encoded, position: number): unknown {
   return new RowReader(row).itemAt(position);
 }
@@ -73,7 +73,7 @@ class RowReader {
 
   itemAt(position: number): unknown {
     this.#byte();
-    this.#size();
+    if (position >= this.#size()) return undefined;
     for (let left = position; left > 0; left -= 1) this.#skip();
     return this.value();
   }

@@ -39,6 +39,15 @@ export class ShortageRules {
     throw new CommandFailed(shortage.message, { reason: 'short-of-memory' });
   }
 
+  /** A command of a caller whose records exceed their share must free as much as its record takes. A recorded retry adds nothing. */
+  overShare<Result>(message: string, run: () => Result): Result {
+    const growth = this.#measure();
+    const result = run();
+    const { rows, timers, records } = growth();
+    if (rows + timers + records <= 0) return result;
+    throw new CommandFailed(message, { reason: 'short-of-memory' });
+  }
+
   /**
    * A timer has no caller who could react, and may be what deletes rows, so only a severe shortage fails it. Even then it may
    * keep its place in a cell or in the id of its next timer, because neither can grow without bounds.

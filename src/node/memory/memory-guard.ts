@@ -27,6 +27,12 @@ export interface Shortage {
   readonly isSevere: boolean;
 }
 
+/** The size of the applied state, and the smallest capacity of a member, in bytes. */
+export interface Fill {
+  readonly size: number;
+  readonly capacity: number;
+}
+
 /**
  * Refuses commands that grow the state while it is larger than some member can hold. That member would run out of memory,
  * and again at every start. Memory differs between replicas, so it may decide what is proposed, but never what is applied.
@@ -122,6 +128,11 @@ export class MemoryGuard implements BootService {
     const { capacity } = this.#smallest();
     const margin = Math.max(DOUBLED_MARGIN * capacity, MARGIN * (capacity - this.#doubledSize));
     return { message: this.#description(), isSevere: this.#size >= capacity + margin };
+  }
+
+  /** Returns the figures of the latest `checkShortage`. */
+  fill(): Fill {
+    return { size: this.#size, capacity: this.#smallest().capacity };
   }
 
   refusalOf(command: unknown): ProposalDropped | null {

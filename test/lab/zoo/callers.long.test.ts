@@ -11,6 +11,8 @@ const cases = [
   ['batch-checks-its-first-put', 'grants-enforced', /"puts".* was answered, although/],
   ['key-event-shows-its-transaction', 'callers-separate', /for a watch of /],
   ['users-share-idempotency-keys', 'callers-separate', /for claim\(/],
+  ['retry-through-another-caller-runs-again', 'grants-enforced', /of the user \w+ twice$/],
+  ['record-answers-another-command', 'callers-separate', /with the hash of a claim$/],
   ['callers-share-a-watch', 'callers-separate', /for who\(/],
 ] as const;
 

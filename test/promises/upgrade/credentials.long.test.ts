@@ -1,17 +1,15 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { CallTarget } from '../../../src/definition/call-target.ts';
-import { decodeCredential } from '../../../src/transport/tcp/tls/credential.ts';
 import { testMachine } from '../../lab/cli/test-machine.ts';
-import { PATIENTLY } from '../../service/backup/support.ts';
 import { endpointsOf } from '../../service/support.ts';
 import { runCli } from '../../support/cli.ts';
 import { temporaryFolder } from '../../support/folders.ts';
+import type { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { SECRET } from '../../transport/secrets.ts';
 import { closedLater, current, type Library, loadPrevious } from '../libraries.ts';
 import { deploy, expectAgreement, lead, members, play } from './virtual-members.ts';
 
-const FINISH = 'Finish the upgrade of every member to Kontiki 0.13.0';
 const KEYED = { idempotencyKey: 'order 1' };
 
 type Order = { id: number; caller: string | null; user: string | null };
@@ -32,6 +30,16 @@ const desk = (kontiki: Library) =>
     queries: { count: (db) => db.orders.size },
   });
 
+/** Starts a member whose clients all have a credential, with the name that `nameOf` returns when they connect. */
+function startNamed(cluster: VirtualCluster, id: string, kontiki: Library, nameOf: () => string) {
+  const transport = cluster.network.transport(id);
+  const serve = transport.serveClients?.bind(transport) ?? expect.unreachable();
+  const caller = () => ({ name: nameOf(), grants: ['call:*', 'user:*'], issuedAt: 0, expiresAt: null });
+  transport.serveClients = (group, accept) =>
+    serve(group, (channel) => accept(Object.assign(channel, { caller: caller() })));
+  return deploy(cluster, id, kontiki, desk(kontiki), { transport });
+}
+
 /** Three members of a service with a secret, each of either build. */
 async function service() {
   const [folder, endpoints] = [temporaryFolder(), await endpointsOf('a', 'b', 'c')];
@@ -47,7 +55,6 @@ async function service() {
   };
   return {
     endpoints,
-    running,
     deploy: (kontiki: Library, ...ids: string[]) => Promise.all(ids.map((id) => start(id, kontiki))),
     instance: async (secret: string) =>
       closedLater(await current.start({ ...common, role: 'client', secret })),
@@ -66,128 +73,79 @@ async function service() {
   };
 }
 
-it('a member of the previous release refuses a credential as a client and as a peer', async (context) => {
-  const release = await loadPrevious(context);
-  const endpoints = await endpointsOf('a', 'b');
-  const pair = endpoints.map((endpoint) => ({ id: endpoint.charAt(0), address: endpoint.slice(2) }));
-  const open = async (kontiki: Library, id: string, options: object) =>
-    closedLater(
-      await kontiki.RaftNode.open({
-        id,
-        bootstrap: { members: pair },
-        storage: kontiki.memoryStorage(),
-        transport: kontiki.tcpTransport({
-          listen: pair.find((one) => one.id === id)?.address ?? '',
-          ...options,
-        }),
-        stateMachine: { apply: (value) => value, query: () => 'answer' },
-        serveClients: true,
-      }),
-    );
-  const member = await open(release, 'a', { secret: SECRET });
-  const secret = await credential('b', ['call:*', 'admin:*']);
-  await expect(clientOf(endpoints.slice(0, 1), secret).read(null)).rejects.toMatchObject({
-    reason: 'not-trusted',
-    message: expect.stringContaining('still runs Kontiki 0.12.0: finish its upgrade first'),
-  });
-
-  // The peer trusts the member, so it is the member that refuses the peer's connection.
-  const peer = await open(current, 'b', { tls: { ...decodeCredential(secret), isOf: () => true } });
-  await expect
-    .poll(() => peer.status().notReady, PATIENTLY)
-    .toMatch(/a is unreachable .* has another secret/);
-  expect(member.metrics().transport_messages_received_total).toBe(0);
-  expect(member.status().leader).toBeNull();
-
-  // The same peer is accepted with the secret.
-  await peer.close();
-  await open(current, 'b', { secret: SECRET });
-  expect(await clientOf(endpoints, SECRET).read(null)).toBe('answer');
-});
-
-it('each refusal during an upgrade says what is missing, and the cluster can go back until version 3 is active', async (context) => {
+it('credentials work through members and leaders of both releases, and the cluster can go back', async (context) => {
   const release = await loadPrevious(context);
   const cluster = await service();
-  const [onNew = '', onOld = ''] = cluster.endpoints;
-  const secret = await credential('web', ['call:*', 'user:*', 'write:*', 'lock:*']);
-  const bind = (endpoint: string, given: string, options = {}) =>
-    desk(current).bind(clientOf([endpoint], given, 'machine'), options);
+  const allow = ['call:*', 'user:*', 'write:*', 'lock:*'];
+  const secrets = [
+    await credential('web', allow),
+    await release.createCredential({ secret: SECRET, name: 'web', allow }),
+  ];
   const ada = { user: 'ada' };
-  await cluster.deploy(release, 'a', 'b', 'c');
-
-  const early = bind(onOld, SECRET, ada);
-  await expect(early.order(null, KEYED)).rejects.toThrow(FINISH);
-  await expect(early.count()).rejects.toThrow(FINISH);
-  await expect(early.count.watch().next()).rejects.toThrow(FINISH);
-
-  // The new member serves a credential, and forwards its commands to a leader of the previous release.
-  await cluster.deploy(current, 'a');
-  await cluster.lead('b');
-  const web = bind(onNew, secret);
-  expect(await web.count()).toBe(0);
-  await expect(web.order(null, KEYED)).rejects.toThrow(FINISH);
-  const own = desk(current).bind(cluster.running.get('a').machine(), ada);
-  await expect(own.order(null, KEYED)).rejects.toThrow(FINISH);
-  const worker = await cluster.instance(secret);
-  await worker.kv.put('key', 'from the worker');
-  await expect(worker.leases.grant()).rejects.toThrow('upgrade every member, and run `kontiki upgrade 3`');
-  expect(await cluster.kontiki('status')).not.toContain('kontiki upgrade');
-
-  // The refusals have used up no key.
-  await cluster.lead('a');
-  const orders = [
-    { id: 0, caller: 'web', user: null },
-    { id: 1, caller: 'web', user: 'ada' },
-    { id: 2, caller: null, user: 'ada' },
-  ];
-  const orderAll = async () => [
-    await bind(onNew, secret).order(null, KEYED),
-    await bind(onNew, secret, ada).order(null, KEYED),
-    await bind(onNew, SECRET, ada).order(null, KEYED),
-  ];
-  expect(await orderAll()).toEqual(orders);
-  for (const group of ['default', 'machine']) await cluster.kontiki('check', '--group', group);
-
-  for (const id of ['b', 'c']) await cluster.deploy(current, id);
-  await expect(worker.locks.request('lock', () => {})).rejects.toThrow('`kontiki upgrade 3 --group default`');
-  expect((await cluster.kontiki('status')).replace(/\s+/g, ' ')).toMatch(
-    /version 2 is active.*cannot be undone.*`kontiki upgrade 3 --group default`/,
-  );
+  await Promise.all([cluster.deploy(current, 'a'), cluster.deploy(release, 'b', 'c')]);
+  const bind = (endpoint: string, secret: string, options = {}) =>
+    desk(current).bind(clientOf([endpoint], secret, 'machine'), options);
+  const servers = cluster.endpoints.slice(0, 2).map((endpoint, at) => bind(endpoint, secrets[at] ?? '', ada));
+  const worker = await cluster.instance(secrets[0] ?? '');
+  const orders: Order[] = [];
+  const expectAllToWork = async (leader: string) => {
+    await cluster.lead(leader);
+    const id = orders.length;
+    orders.push({ id, caller: 'web', user: 'ada' });
+    for (const server of servers)
+      for (const order of orders)
+        expect(await server.order(null, { idempotencyKey: `${order.id}` })).toEqual(order);
+    await worker.locks.request('door', (lock) => worker.kv.put('key', id, { ifLock: lock }));
+    for (const group of ['default', 'machine']) await cluster.kontiki('check', '--group', group);
+  };
+  for (const leader of ['b', 'a', 'c']) await expectAllToWork(leader);
 
   // The member `a` goes back with a snapshot of this build, and then leads.
   for (const group of ['default', 'machine'])
     await cluster.kontiki('snapshot', '--member', 'a', '--group', group);
-  for (const id of ['a', 'b', 'c']) await cluster.deploy(release, id);
-  await cluster.lead('a');
-  const former = cluster.running.get('a');
-  expect(await desk(release).bind(former.machine()).order(null, KEYED)).toMatchObject({ id: 3 });
-  expect((await former.kv.get('key')).value).toBe('from the worker');
-  for (const group of ['default', 'machine']) await cluster.kontiki('check', '--group', group);
+  await cluster.deploy(release, 'a');
+  await expectAllToWork('a');
+});
 
-  for (const id of ['a', 'b', 'c']) await cluster.deploy(current, id);
-  expect(await orderAll()).toEqual(orders);
-  await cluster.kontiki('upgrade', '3', '--group', 'default');
-  expect(await (await cluster.instance(secret)).locks.request('lock', () => 'held')).toBe('held');
-  expect(await cluster.kontiki('status')).not.toContain('kontiki upgrade');
-  await expect(cluster.deploy(release, 'c')).rejects.toThrow('version 3');
+it('a record of the previous release answers only its own caller, because it does not name its command', async (context) => {
+  const release = await loadPrevious(context);
+  await play([current, release], async (cluster) => {
+    let name = '';
+    await Promise.all(
+      members.map(({ id }) => startNamed(cluster, id, id === 'a' ? current : release, () => name)),
+    );
+    const order = async (caller: string | null, user: string) => {
+      name = caller ?? '';
+      const client = current.connect({ members, platform: cluster.clientPlatform });
+      const target = caller === null ? (cluster.leader as never) : client;
+      const { id } = await desk(current).bind(target, { user }).order(null, KEYED);
+      await client.close();
+      return id;
+    };
+    await lead(cluster, 'b');
+    expect([await order('web-1', 'ada'), await order(null, 'bob')]).toEqual([0, 1]);
+    await lead(cluster, 'a');
+    expect([await order('web-1', 'ada'), await order(null, 'bob')]).toEqual([0, 1]);
+    expect([await order('web-2', 'ada'), await order('web-2', 'bob')]).toEqual([2, 3]);
+    expect([await order('web-1', 'ada'), await order(null, 'bob')]).toEqual([0, 1]);
+
+    // The previous release takes a pointer for no record, and finds the record of the same caller.
+    await lead(cluster, 'c');
+    expect([await order('web-2', 'ada'), await order(null, 'ada')]).toEqual([2, 4]);
+    await expectAgreement(cluster);
+    await cluster.close();
+  });
 });
 
 it('a member of the previous release installs a snapshot with the idempotency records of callers and users, and passes them on', async (context) => {
   const release = await loadPrevious(context);
   await play([current, release], async (cluster) => {
-    const start = (id: string, kontiki: Library) => {
-      const transport = cluster.network.transport(id);
-      const serve = transport.serveClients?.bind(transport) ?? expect.unreachable();
-      const caller = { name: 'web', grants: ['call:*', 'user:*'], issuedAt: 0, expiresAt: null };
-      transport.serveClients = (group, accept) =>
-        serve(group, (channel) => accept(Object.assign(channel, { caller })));
-      return deploy(cluster, id, kontiki, desk(kontiki), { transport });
-    };
+    const start = (id: string, kontiki: Library) => startNamed(cluster, id, kontiki, () => 'web');
     const orderAll = async () => {
       const client = current.connect({ members, platform: cluster.clientPlatform });
       const orders: Order[] = [];
       for (const target of [client, cluster.leader as never] as CallTarget[])
-        for (const options of [{}, { user: 'ada' }])
+        for (const options of [{}, { user: target === client ? 'ada' : 'bob' }])
           orders.push(await desk(current).bind(target, options).order(null, KEYED));
       await client.close();
       return orders;
@@ -211,7 +169,7 @@ it('a member of the previous release installs a snapshot with the idempotency re
       'web null',
       'web ada',
       'null null',
-      'null ada',
+      'null bob',
     ]);
     await catchUp('c', release);
 

@@ -88,6 +88,11 @@ export class CallJudge {
     this.#added.add(item);
   }
 
+  /** Whether an answered call has added the item. */
+  hasAdded(item: string): boolean {
+    return this.#added.has(item);
+  }
+
   /** @param items - All of the final state, in the terms of `adds`. */
   checkState(items: readonly string[]): void {
     const present = new Set<string>();

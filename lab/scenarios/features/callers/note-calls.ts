@@ -3,6 +3,7 @@ import type { Tables } from '../../../../src/definition/db.ts';
 import { defineStateMachine } from '../../../../src/definition/define.ts';
 import { ORIGINAL_FORMAT } from '../../../../src/definition/envelope.ts';
 import { stream, table } from '../../../../src/definition/tables/declarations.ts';
+import { hashData } from '../../../../src/definition/tables/row-writer.ts';
 import { pick } from '../../generators/families.ts';
 import type { CallJudge, JudgedCall } from './call-judge.ts';
 import { USERS } from './caller-model.ts';
@@ -18,7 +19,7 @@ interface Note extends Seen {
   readonly text: string;
 }
 
-/** All callers use the same idempotency keys with the same inputs, so only the origin tells their records apart. */
+/** All callers use the same idempotency keys with the same inputs, so only their owner tells the records apart: the user, or else the caller. */
 const SHARED_KEYS = ['k1', 'k2', 'k3'];
 
 const tables = { notes: table((note: Note) => note.id) };
@@ -48,8 +49,11 @@ export const notes = defineStateMachine({
   },
 });
 
+/** A user's key adds one note, through whichever caller it arrives first. */
 const itemOf = ({ text, caller, user }: Omit<Note, 'id'>): string =>
-  `the note ${text} of the caller ${caller} and the user ${user}`;
+  user !== null && SHARED_KEYS.includes(text)
+    ? `the note ${text} of the user ${user}`
+    : `the note ${text} of the caller ${caller} and the user ${user}`;
 
 /** Calls the definition `notes`, with and without users. */
 export class NoteCalls implements GroupCalls {
@@ -71,15 +75,16 @@ export class NoteCalls implements GroupCalls {
       isAllowed: caller.mayCall(name, user),
       adds: input === '' ? [] : [itemOf({ text: input, caller: caller.name, user })],
     });
-    const check = (call: JudgedCall, seen: Seen): void =>
-      judge.checkAnswer(call, seen, seen.caller === caller.name && seen.user === user);
-    const ask = async (call: JudgedCall, send: () => Promise<Seen>): Promise<void> => {
+    const check = (call: JudgedCall, seen: Seen, isOfAnyCaller = false): void =>
+      judge.checkAnswer(call, seen, (isOfAnyCaller || seen.caller === caller.name) && seen.user === user);
+    const ask = async (call: JudgedCall, send: () => Promise<Seen>, isOfAnyCaller = false): Promise<void> => {
       const made = await judge.make(call, send);
-      if (made !== null) check(call, made.answer);
+      if (made !== null) check(call, made.answer, isOfAnyCaller);
     };
     this.#texts += 1;
     const [text, key] = [`t${this.#texts}`, pick(random, SHARED_KEYS)];
-    const claim = () => ask(callOf('claim', key), () => bound.claim(key, { idempotencyKey: key }));
+    const claim = () =>
+      ask(callOf('claim', key), () => bound.claim(key, { idempotencyKey: key }), user !== null);
     const watch = () => {
       const [call, values] = [callOf('who'), bound.who.watch(null)];
       endLater(() => values.return());
@@ -96,6 +101,7 @@ export class NoteCalls implements GroupCalls {
       watch,
       () => this.#subscribe(episode),
       () => this.#poseAsAnother(episode, text),
+      () => this.#forgeRetry(episode, user, key),
     ])();
   }
 
@@ -109,6 +115,21 @@ export class NoteCalls implements GroupCalls {
     const events = client.subscribe('saved');
     endLater(() => events.close());
     return this.#judge.follow(call, events, () => {});
+  }
+
+  /** Sends the key and the hash of a `claim` under the name `save`, once that claim has its record. */
+  async #forgeRetry({ caller, client }: Episode, user: string | null, key: string): Promise<void> {
+    if (user === null || !this.#judge.hasAdded(itemOf({ text: key, caller: null, user }))) return;
+    const text = `save(${key}) for the user ${user}, with the hash of a claim`;
+    const call = { caller, text, isAllowed: caller.mayCall('save', user) };
+    const forged = [{ format: ORIGINAL_FORMAT, user }, 'save', key, key, hashData(['claim', key]), 1000];
+    const made = await this.#judge.make(call, () =>
+      client.propose(forged).catch((error: unknown) => {
+        if (Object(error).details?.reason !== 'key-reused') throw error;
+        return null;
+      }),
+    );
+    if (made !== null) this.#judge.checkAnswer(call, made.answer, made.answer === null);
   }
 
   async #poseAsAnother({ caller, client }: Episode, text: string): Promise<void> {

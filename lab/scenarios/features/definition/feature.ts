@@ -79,7 +79,7 @@ export const definitionFeature: Feature = {
       'a tree loses a level': 'this.#height -= 1;',
     },
     'src/definition/idempotency.js': {
-      'a retry gets a recorded refusal': ['return settle(earlier[3]);', 'earlier[3][0] === 0'],
+      'a retry gets a recorded refusal': ['return settle(outcome);', 'outcome[0] === 0'],
       'a timer deletes expired records': [
         'this.#timer.clear(this.#database.undo);',
         'this.#records.size > 0',

@@ -48,6 +48,8 @@ export class HandlerReports implements BootService {
   /** @param position - The position of the command's entry. */
   onCommand(evaluated: Evaluated, position: Position): void {
     this.#parts.counts.onEvaluated(position, evaluated.handler, evaluated.outcome ?? 'ok');
+    const { overShare } = evaluated;
+    if (overShare !== undefined) this.#report('share', () => this.#actions.emit('call-refused', overShare));
     this.#onHandler(evaluated, this.#labelOfCommand);
   }
 

@@ -39,6 +39,20 @@ export const callerMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'retry-through-another-caller-runs-again',
+    description: "A user's idempotency key is known only to the caller that has first used it.",
+    file: 'src/definition/idempotency.js',
+    edits: [{ find: 'record?.length === 6 ? record : undefined', plant: 'undefined' }],
+  },
+  {
+    ...common,
+    name: 'record-answers-another-command',
+    description: 'A caller that forges the hash of a call gets the result of a command that it may not call.',
+    file: 'src/definition/idempotency.js',
+    edits: [{ find: ' || (firstName ?? name) !== name', plant: '' }],
+  },
+  {
+    ...common,
     name: 'callers-share-a-watch',
     description: 'The watches of different callers share one run of their query.',
     file: 'src/definition/handlers.js',

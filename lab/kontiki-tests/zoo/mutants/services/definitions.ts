@@ -38,7 +38,7 @@ export const definitionMutants: readonly Mutant[] = [
     description: 'A retry runs a command again that was refused under its idempotency key.',
     source: SOURCE,
     file: IDEMPOTENCY,
-    edits: [{ find: 'this.#record([...head, refusalOutcome(error)])', plant: 'true' }],
+    edits: [{ find: 'record(refusalOutcome(error))', plant: 'true' }],
   },
   {
     name: 'record-expires-early',
