@@ -82,7 +82,7 @@ function unchanged(name: string, input: unknown, result: Validation): unknown {
     problem = `refuses it (${error.message})`;
   }
   throw new CommandFailed(
-    `the caller sent the output of its own schema for ${name}, and the cluster's schema ${problem}. Upgrade that caller to Kontiki 0.12.0 or later`,
+    `the caller sent the output of its own schema for ${name}, and the cluster's schema ${problem}. Call it through bind(), with an input that is data`,
     { reason: 'outdated-caller' },
   );
 }

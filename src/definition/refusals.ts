@@ -6,6 +6,8 @@ import { CommandRefused } from '../common/errors.ts';
 
 export type Path = readonly (string | number)[];
 
+export type Refusal = Pick<CommandRefused, 'message' | 'details'>;
+
 const STEPS_SHOWN = 10;
 const CHARACTERS_SHOWN = 64;
 
@@ -54,8 +56,8 @@ export function invalidDelay(timer: string): CommandRefused {
 
 /** Explains an `invalidDelay`. The caller must not store the result, because its message is not part of the format. */
 export function withDateAdvice(refusal: CommandRefused): CommandRefused {
-  const [timer = ''] = refusal.message.split('.delayMs ', 1);
-  if (timer === refusal.message || refusal.message !== invalidDelay(timer).message) return refusal;
+  const timer = String(Object(refusal.details).field).replace(/\.delayMs$/, '');
+  if (!isSame(refusal, invalidDelay(timer))) return refusal;
   const message = `${refusal.message}. A Date needs \`replicate: 'writes'\` to be active`;
   return Object.assign(new CommandRefused(message, refusal.details), { cause: refusal });
 }
@@ -71,6 +73,29 @@ export function malformedCall(): CommandRefused {
     'this state machine takes only the calls of bind(), from a release of Kontiki that the replicas support',
     { reason: 'malformed' },
   );
+}
+
+export function isMalformedCall(refusal: Refusal): boolean {
+  return isSame(refusal, malformedCall());
+}
+
+/** Returns the version that lacks the command, or null for any other refusal. Only the stored message has that number. */
+export function versionLacking(name: string, refusal: Refusal): number | null {
+  const version = Number(/\d+/.exec(refusal.message));
+  return isSame(refusal, unknownCommand(name, version)) ? version : null;
+}
+
+/** A handler's own refusal may have any reason, so the message must be equal too. It is part of the format, and cannot be reworded. */
+function isSame({ message, details }: Refusal, own: CommandRefused): boolean {
+  return Object(details).reason === Object(own.details).reason && message === own.message;
+}
+
+/** A call of this release that is malformed in every format has a user or a lease, which replicas that replay commands do not take. */
+export function withModeAdvice(refusal: CommandRefused): CommandRefused {
+  if (!isMalformedCall(refusal)) return refusal;
+  const message =
+    "users, leases and queues need `replicate: 'writes'`, which `kontiki upgrade` activates once every member has it";
+  return Object.assign(new CommandRefused(message, refusal.details), { cause: refusal });
 }
 
 /** Returns the path of a part of the value `root` in JavaScript syntax, shortened if it is long. */

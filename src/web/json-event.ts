@@ -34,14 +34,11 @@ const timeLine = (elapsedMs: number): string => `:${Math.round(elapsedMs)}\n`;
 
 /**
  * A definition refuses a result that is not data, such as a `Map`. That is a bug in the query, which a route must not mistake for a
- * refusal of the request. Nor is a page to blame if a member of 0.12.0 takes a call with a user for a malformed one. Returns the
- * TypeError for such a refusal, or null for any other error.
+ * refusal of the request. Returns the TypeError for such a refusal, or null for any other error.
  */
 export function resultErrorOf(error: unknown): TypeError | null {
   if (!(error instanceof CommandRefused)) return null;
   const { reason, field } = Object(error.details);
-  if (reason === 'malformed' && error.cause instanceof CommandRefused)
-    return new TypeError(error.message, { cause: error });
   if (reason !== 'invalid-value' || !/^result($|[.[])/.test(field)) return null;
   return new TypeError(`${NOT_JSON}: ${error.message}`, { cause: error });
 }

@@ -1,12 +1,8 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { CommandRefused } from 'kontiki';
 import { liveClient, liveValue } from 'kontiki/browser';
 import { eventStream, liveEndpoint, sendEventStream, sendLiveEndpoint, sharedService } from 'kontiki/web';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
-import { withUpgradeAdvice } from '../../src/definition/call-sender.ts';
-import { malformedCall } from '../../src/definition/refusals.ts';
-import { resultErrorOf } from '../../src/web/json-event.ts';
 import { processState } from '../../src/web/process-state.ts';
 import { credential, notes } from '../callers/support.ts';
 import { started } from '../service/support.ts';
@@ -100,9 +96,4 @@ it("without the grant for users, only a user's value fails, and the log names th
     .poll(() => stores.map((store) => store.get()), PATIENTLY)
     .toMatchObject([{ value: ['web', null, 0] }, { value: undefined, failure: { status: 503 } }]);
   expect(bind.lines.join('\n')).toContain('lacks the grant "user:*"');
-});
-
-it("the refusal of a user by an earlier release is the server's error, and a query's own refusal is not", () => {
-  expect(resultErrorOf(withUpgradeAdvice(malformedCall()))?.message).toContain('Finish the upgrade');
-  expect(resultErrorOf(new CommandRefused('no', { reason: 'malformed' }))).toBeNull();
 });

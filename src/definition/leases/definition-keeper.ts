@@ -13,7 +13,7 @@ import { isInstance } from '../../platform/thrown-value.ts';
 import { sleep } from '../../platform/timer.ts';
 import type { CallTarget } from '../call-target.ts';
 import { type DefinedCall, type Envelope, ORIGINAL_FORMAT } from '../envelope.ts';
-import { malformedCall } from '../refusals.ts';
+import { withModeAdvice } from '../refusals.ts';
 import { failureIn } from '../writes/entry.ts';
 import { LEASE_CALL, type LeaseAnswer, type LeaseCall } from './protocol.ts';
 
@@ -103,7 +103,7 @@ export class DefinitionKeeper extends LeaseKeeper<Connection, Grant> {
       this.#dateAheadMs = answer[0] - this.home.clock.now();
       return answer;
     } catch (error) {
-      throw isInstance(error, CommandRefused) ? (failureIn(error) ?? withAdvice(error)) : error;
+      throw isInstance(error, CommandRefused) ? (failureIn(error) ?? withModeAdvice(error)) : error;
     }
   }
 
@@ -142,13 +142,4 @@ function connectionOf({ clock, logger = warningLogger('KONTIKI_WORKER') }: Holde
     currentCluster: () => null,
     pause: (signal) => sleep(clock, RETRY_MS, signal),
   };
-}
-
-/** A leader of 0.12.0 takes these calls for malformed, and so does a cluster that replays commands. */
-function withAdvice(refusal: CommandRefused): CommandRefused {
-  if (refusal.message !== malformedCall().message) return refusal;
-  const message =
-    'the cluster has no leases or queues yet. Finish the upgrade of every member to Kontiki 0.13.0. ' +
-    "They also need `replicate: 'writes'`, which `kontiki upgrade` activates";
-  return Object.assign(new CommandRefused(message, refusal.details), { cause: refusal });
 }

@@ -27,7 +27,7 @@ export function parseTerm(body: Uint8Array): Term | null {
 /**
  * A report is the term, and then one byte for each field. A later release may append more.
  *
- * @param asksForSpace - Asks the receiver to measure its disk before it answers. A member of 0.12.0 ignores that.
+ * @param asksForSpace - Asks the receiver to measure its disk before it answers.
  */
 export function encodeReport(
   term: Term,

@@ -77,7 +77,7 @@ describe.each(kinds)("the replicas' %s schema", (_, kind) => {
     withCluster(bank(kind(z.number().positive().transform(Math.ceil))), async ({ leader }) => {
       expect(await leader.propose([1, 'add', 2])).toBe(2);
       for (const input of [2.5, -1]) {
-        const message = expect.stringContaining('Upgrade that caller');
+        const message = expect.stringContaining('Call it through bind()');
         await expect(leader.propose([1, 'add', input])).rejects.toMatchObject({ message });
         expect(await leader.read([1, 'echo', input])).toEqual([0, message, { reason: 'outdated-caller' }]);
       }
@@ -170,20 +170,20 @@ it('a repeated command leaves no input in the log, and is still told from anothe
 
 it("a query whose input is too large is sent again with its schema's output, but not one whose answer is", async () => {
   const definition = bank(z.object({ name: z.string() }));
-  const echo = async (message: string) => {
+  const echo = async (photo: string) => {
     const inputs = [];
     const read = async ([, , input]) => {
-      if (inputs.push(input) === 1) throw new ReadFailed(message, { reason: 'too-large' });
+      if (inputs.push(input) === 1) throw new ReadFailed('refused', { reason: 'too-large' });
       return [1, null];
     };
     await definition
       .bind({ propose() {}, read })
-      .echo({ name: 'Ada', photo: 'large' })
+      .echo({ name: 'Ada', photo })
       .catch(() => {});
     return inputs.slice(1);
   };
-  expect(await echo('the query weighs 9 MiB')).toEqual([{ name: 'Ada' }]);
-  expect(await echo('the answer weighs at least 9 MiB')).toEqual([]);
+  expect(await echo('x'.repeat(100_000))).toEqual([{ name: 'Ada' }]);
+  expect(await echo('small')).toEqual([]);
 });
 
 describe.each(kinds)('an input that cannot travel, with a schema that is %s', (_, kind) => {

@@ -2,8 +2,6 @@ import { connect, connectAdmin } from 'kontiki/client';
 import { Coordinator } from 'kontiki/coordination';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
-import { previousRelease } from '../../../tools/releases.ts';
-import { releaseFolder } from '../../promises/libraries.ts';
 import { eventually } from '../../support/waiting.ts';
 import { realCluster } from './real-cluster.ts';
 
@@ -38,17 +36,6 @@ describe('members with heaps of 128 MiB', { timeout: 300_000 }, () => {
       });
       await admin.transferLeadership(leader);
     }
-    expectAllToRun();
-  });
-
-  it('refuse such a list beside members of the previous release', async (context) => {
-    const old = { ...SMALL, project: await releaseFolder(previousRelease, context) };
-    const { machine, readFrom, expectAllToRun } = await withTracks([SMALL, old, old]);
-    await expect(machine.read(call('tracks', {}))).rejects.toMatchObject(TOO_LARGE);
-    await readFrom(1, { sql: 'CREATE TABLE users (id INTEGER PRIMARY KEY)' });
-    expect(await readFrom(1, { sql: `${insertUsers(900_000)} RETURNING id` })).toMatchObject({
-      message: expect.stringMatching(/^SQLITE_TOOBIG: .*requestWeightMax/),
-    });
     expectAllToRun();
   });
 

@@ -21,7 +21,7 @@ it('keeps its bytes', () => {
   expect(parsePartialAnswer(golden)).toEqual(answer);
 });
 
-it('adds the wanted length behind the bytes that a member of 0.12.0 reads', () => {
+it('may end with the wanted length', () => {
   const body = encodePartialAnswer({ ...answer, wanted: 256 });
   expect(body).toEqual(Buffer.concat([golden, Buffer.from('0000000000007040', 'hex')]));
   expect(parsePartialAnswer(body)).toEqual({ ...answer, wanted: 256 });

@@ -1,4 +1,4 @@
-// The definition of office-instance.mjs. It imports the build that its process runs, and has its queue only if that build has queues.
+// The definition of office-instance.mjs. It imports the build that its process runs.
 import { pathToFileURL } from 'node:url';
 
 const { defineStateMachine, queue, table } = await import(
@@ -7,12 +7,10 @@ const { defineStateMachine, queue, table } = await import(
 
 export const machine = defineStateMachine({
   replicate: 'writes',
-  tables: { sent: table((row) => row.number), ...(queue && { mail: queue({ retryMs: 100 }) }) },
+  tables: { sent: table((row) => row.number), mail: queue({ retryMs: 100 }) },
   commands: {
     add(db, [from, to]) {
-      if (db.mail === undefined) return false;
       for (let number = from; number < to; number += 1) db.mail.add(number);
-      return true;
     },
     finish(db, _, { token }) {
       const { id, payload: number, attempts } = db.mail.current();

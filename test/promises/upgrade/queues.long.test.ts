@@ -43,7 +43,7 @@ it.skipIf(process.platform === 'win32')(
     const startMember = async (id: string, build = CURRENT, parent = folder) =>
       members.set(id, await launch(build, { id, directory: join(parent, id) }));
     const restart = (id: string) => stop(members.get(id)).then(() => startMember(id));
-    const startWorker = () => launch(CURRENT, { role: 'client' });
+    const startWorker = (build = CURRENT) => launch(build, { role: 'client' });
     const connect = () =>
       closedLater(current.connect({ members: endpoints, group: 'machine', requestTimeoutMs: 60_000 }));
     const admin = closedLater(current.connectAdmin({ members: endpoints })).group('machine');
@@ -52,26 +52,24 @@ it.skipIf(process.platform === 'win32')(
     const client = connect();
     const office = machine.bind(client);
     let added = 0;
-    // Until the upgrade is complete, only `a` has the queue, and an election on a busy machine can depose it.
     const add = async () => {
       added += BATCH;
-      while (!(await office.add([added - BATCH, added]))) await lead('a');
+      await office.add([added - BATCH, added]);
     };
     const drained = () => expect.poll(() => office.count(), LONG).toBe(added);
 
     await Promise.all(['a', 'b', 'c'].map((id) => startMember(id, previous)));
     await restart('a');
-    const workers = await Promise.all([startWorker(), startWorker()]);
-    await add();
-    await expect.poll(() => lead('a').then(() => office.count()), { ...LONG, interval: 1000 }).toBe(added);
-
-    // The members of the previous release store the tasks, take a snapshot of them, and lead for a while.
-    await add();
-    await lead('b');
-    await kontiki.ok('snapshot', '--member', 'b', '--group', 'machine');
+    // A worker of each release runs tasks under a leader of each.
+    const workers = await Promise.all([startWorker(), startWorker(previous)]);
+    for (const id of ['a', 'b']) {
+      await lead(id);
+      await add();
+      await kontiki.ok('snapshot', '--member', id, '--group', 'machine');
+      await drained();
+    }
     await kontiki.ok('check', '--group', 'machine');
     for (const id of ['c', 'b']) await restart(id);
-    await drained();
 
     workers[0].send('SIGKILL');
     await Promise.all([add(), once(workers[0], 'exit')]);
