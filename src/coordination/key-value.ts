@@ -175,7 +175,7 @@ export class KeyValueStore<Value> {
       this.#connection.origins.notePut(key, revision, pin.clusterId);
       return { revision, previous: null };
     } catch (error) {
-      throw wasForeign(error) ? foreignLease() : this.#onRefused(error, pin);
+      throw wasForeign(error) ? foreignLease() : this.#onRefused(error, [leaseId], pin);
     }
   }
 
@@ -422,7 +422,10 @@ export class KeyValueStore<Value> {
         ? null
         : await connection.propose(command, options, pin).catch((error: unknown) => {
             if (wasForeign(error)) return null;
-            throw this.#onRefused(error, pin);
+            const leases = [...command[2], ...command[3]].flatMap((step) =>
+              step[0] === 'put' ? step[3] : [],
+            );
+            throw this.#onRefused(error, leases, pin);
           });
     if (answer === null) {
       const current = known.size > 1 ? await connection.findCluster(options) : null;
@@ -448,10 +451,15 @@ export class KeyValueStore<Value> {
     else for (const { lease } of holds) this.#keeper.get(lease.id, lease.pin).catch(() => {});
   }
 
-  /** Ends the lease that a refusal names, and returns the error. Old entries replay, so the wording is fixed. */
-  #onRefused(error: unknown, pin: Pin): unknown {
-    if (error instanceof CoordinationRefused && error.reason === 'lease-not-found')
-      this.#keeper.find(Number(/\d+/.exec(error.message)), pin)?.end('not-found');
+  /** Returns the error. If it shows that the only lease of a write has ended, that lease ends here too. Of several, a read finds out. */
+  #onRefused(error: unknown, leases: readonly number[], pin: Pin): unknown {
+    if (!(error instanceof CoordinationRefused) || error.reason !== 'lease-not-found') return error;
+    const ids = new Set(leases.filter((id) => id !== 0));
+    for (const id of ids) {
+      const held = this.#keeper.find(id, pin);
+      if (ids.size === 1) held?.end('not-found');
+      else if (held) this.#keeper.get(id, held.pin).catch(() => {});
+    }
     return error;
   }
 

@@ -126,8 +126,8 @@ export class FrameReader {
     const length = readUint32(bytes, 0);
     if (length > this.bodyBytesMax) {
       // The first record of a TLS connection starts with these two bytes.
-      const hint = length >>> 16 === 0x1603 ? tlsHint : '';
-      throw new MalformedFrame(`frame of ${length} bytes exceeds the limit of ${this.bodyBytesMax}${hint}`);
+      const reason = `frame of ${length} bytes exceeds the limit of ${this.bodyBytesMax}`;
+      throw length >>> 16 === 0x1603 ? new TlsRecord(reason) : new MalformedFrame(reason);
     }
     return frameHeadBytes + length;
   }
@@ -178,5 +178,10 @@ function checksum(bodyLength: number, body: Uint8Array): number {
 const lengthBytes = new Uint8Array(4);
 
 export const SAME_CREDENTIALS = 'give both sides the same secret, or certificates of one authority';
-/** Ends the reason of a malformed frame that looks like the start of a TLS connection. */
-export const tlsHint = `; the other side may use TLS, so ${SAME_CREDENTIALS}`;
+
+/** A malformed frame that looks like the start of a TLS connection. */
+export class TlsRecord extends MalformedFrame {
+  constructor(reason: string) {
+    super(`${reason}; the other side may use TLS, so ${SAME_CREDENTIALS}`);
+  }
+}

@@ -1,7 +1,8 @@
-import { connect } from '../../../src/client/index.ts';
+import { type Client, connect } from '../../../src/client/index.ts';
 import { ReadFailed } from '../../../src/common/errors.ts';
 import { Coordinator } from '../../../src/coordination/coordinator.ts';
 import type { KeySelector } from '../../../src/coordination/index.ts';
+import type { CoordinationQuery } from '../../../src/coordination/protocol.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import type { ExitCode } from '../../exit-code.ts';
 import { type ClusterContext, clusterCommand } from '../cluster/cluster-command.ts';
@@ -32,7 +33,7 @@ export function coordinatorCommand(
       const client = connect<unknown, unknown, unknown, unknown>(connection);
       const coordinator = new Coordinator(client, { platform: connection.platform });
       try {
-        await requireCoordination(coordinator, signal);
+        await requireCoordination(client, coordinator, signal);
         return await work(coordinator, context);
       } finally {
         await coordinator.close();
@@ -44,19 +45,19 @@ export function coordinatorCommand(
 }
 
 /** Reads before any write, because a command that another state machine does not expect can stop all its replicas. */
-async function requireCoordination(coordinator: Coordinator, signal: AbortSignal): Promise<void> {
+async function requireCoordination(
+  client: Client<unknown, unknown, unknown, unknown>,
+  coordinator: Coordinator,
+  signal: AbortSignal,
+): Promise<void> {
   let cause = '';
   try {
     const status = await coordinator.status({ signal });
     if (typeof status?.settings?.lockRequestsMax === 'number') return;
   } catch (error) {
-    // Only this state machine asks a named caller for that grant, which the command itself may not need.
-    if (
-      error instanceof ReadFailed &&
-      error.reason === 'not-allowed' &&
-      error.message.includes('"admin:status"')
-    )
-      return;
+    // The command itself may not need the grant of the status. Every caller may read the revision, but only of this state machine.
+    if (error instanceof ReadFailed && error.reason === 'not-allowed')
+      return void (await client.read(['revision'] satisfies CoordinationQuery, { signal }));
     if (!(error instanceof ReadFailed && error.reason === 'query-failed')) throw error;
     cause = ` (${error.message})`;
   }

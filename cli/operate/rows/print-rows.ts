@@ -50,7 +50,7 @@ export async function printRows(
   } catch (error) {
     if (printer.count > 0)
       output.note(`The output is incomplete: it ends after ${formatCounted(printer.count, 'row')}.`);
-    throw withImportHint(error, selection);
+    throw await withImportHint(error, selection, source);
   }
   if (printer.count > 0) return;
   if (key !== undefined) throw noSuchRow(name, key, 'index' in selection ? PARTS_HINT : '');
@@ -59,9 +59,9 @@ export async function printRows(
 }
 
 /** `kontiki rows import users` asks for a row of the table `import`. */
-function withImportHint(error: unknown, { table }: Selection): unknown {
-  if (table !== 'import' || !(error instanceof InvalidOptions) || !error.message.includes('no table import'))
-    return error;
+async function withImportHint(error: unknown, { table }: Selection, source: RowSource): Promise<unknown> {
+  if (table !== 'import' || !(error instanceof InvalidOptions)) return error;
+  if ((await source.list()).some(({ name }) => name === table)) return error;
   return new InvalidInput('import: expected a table, and then a file or - for standard input');
 }
 

@@ -6,7 +6,7 @@ import { operatorRows } from '../tables/row-limits.ts';
 import { sortKey } from '../tables/sort-key.ts';
 import type { Keys } from '../tables/store.ts';
 import { refusalOfCorrection } from './corrections.ts';
-import { importedRow, importTarget } from './imports.ts';
+import { importedRow, importTarget, withKeyHint } from './imports.ts';
 import { type CheckedBatch, IMPORT_ROWS_MAX, type Import } from './protocol.ts';
 import type { Tables } from './visible-tables.ts';
 
@@ -41,7 +41,7 @@ function checkRows(
       }
     } catch (error) {
       refused += 1;
-      firstRefusal ??= { position, message: messageOf(error).toWellFormed() };
+      firstRefusal ??= { position, message: messageOf(withKeyHint(error)).toWellFormed() };
     }
   }
   return { indexes, refused, firstRefusal };

@@ -42,7 +42,7 @@ export function importRows(tables: Tables, { request, data }: OperatorCall, limi
       database.atomically(() => batch.take(items.read(), database.undo));
     } catch (error) {
       database.shared.writeFailure = null;
-      if (batch.taken === 0 || database.shared.isTorn) throw error;
+      if (batch.taken === 0 || database.shared.isTorn) throw withKeyHint(error);
       break;
     }
   }
@@ -125,4 +125,11 @@ class Batch {
     this.#bytes += bytes + ROW_OVERHEAD_BYTES;
     if (this.#bytes > this.#limits.entryBytesMax && this.taken > 0) throw new RangeError('the entry is full');
   }
+}
+
+/** A file whose rows lie inside one object is read as a single row, which has no key. */
+export function withKeyHint(error: unknown): unknown {
+  if (!(error instanceof CommandRefused) || !/^\w+\.key$/.test(Object(error.details).field)) return error;
+  const hint = 'Check that this is one row with the fields of its key, and not an object around the rows';
+  return new CommandRefused(`${error.message}. ${hint}`, error.details);
 }

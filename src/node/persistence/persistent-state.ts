@@ -364,17 +364,17 @@ export class PersistentState {
 
 /** Whether the hook `commit` has thrown. It is the only hook whose failure a command can cause. */
 export function isFailedCommit(error: unknown): error is StateMachineFailed {
-  return isInstance(error, StateMachineFailed) && error.message.startsWith(nameOfHook('commit'));
+  return failedCommits.has(Object(error));
 }
 
-const nameOfHook = (name: keyof Persistence): string => `the state machine's persistence.${name}()`;
+const failedCommits = new WeakSet<object>();
 
 function hookFailed(name: keyof Persistence, cause: unknown): StateMachineFailed {
   const remedy =
     remedyOf(cause) ??
     'This replica has stopped. Remove the cause, such as a full disk, and restart it; it continues from its last commit.';
-  return new StateMachineFailed(`${nameOfHook(name)} failed: ${messageOf(cause)}. ${remedy}`, {
-    reason: 'persistence-failed',
-    cause,
-  });
+  const message = `the state machine's persistence.${name}() failed: ${messageOf(cause)}. ${remedy}`;
+  const error = new StateMachineFailed(message, { reason: 'persistence-failed', cause });
+  if (name === 'commit') failedCommits.add(error);
+  return error;
 }

@@ -6,7 +6,6 @@ import type { TcpContext } from './context.ts';
 import { HandshakeSlots } from './handshake-slots.ts';
 import { remoteAddressOf } from './listen.ts';
 import { ioTimer } from './liveness/io-timer.ts';
-import { CLOSED_BY_DIALLER } from './tls/tls.ts';
 
 /** The limit on accepted connections that have not finished their handshakes, TLS and Kontiki's own. */
 export const PENDING_HANDSHAKES_MAX = 1024;
@@ -64,12 +63,12 @@ export class TcpAdmission {
           onReady(ready, release);
         },
         // The other side closes the connection once it has read the refusal. If it does not, the timer does.
-        onRefused: (message, open) => {
+        onRefused: (message, open, hasHungUp = false) => {
           // A dialler also hangs up during the handshake if its process is being stopped.
           const refusal = {
             reason: 'not-trusted',
             message,
-            isTemporary: message === CLOSED_BY_DIALLER,
+            isTemporary: hasHungUp,
           } as const;
           open?.end(encodeFrame(encodeRefusal(refusal)));
           report(refusal);

@@ -4,7 +4,7 @@ import { sizes } from '../../platform/sizes.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { Counters } from '../counters.ts';
 import { MalformedFrame } from '../errors.ts';
-import { FrameReader } from '../frame.ts';
+import { FrameReader, TlsRecord } from '../frame.ts';
 import { handshakeBytesMax } from '../handshake.ts';
 
 /** The callbacks for events on a `FramedSocket`. None is called after `onClosed`. */
@@ -16,7 +16,7 @@ export interface SocketOwner {
   /** Called when `isCongested` may have become false. */
   onWritable?(): void;
   /** Called when the incoming stream is invalid. The owner must destroy the connection. */
-  onMalformed(reason: string): void;
+  onMalformed(reason: string, looksLikeTls: boolean): void;
   onClosed(reason: string): void;
 }
 
@@ -193,7 +193,7 @@ export class FramedSocket {
       this.#owner.onBytes?.();
     } catch (error) {
       if (!(error instanceof MalformedFrame)) throw error;
-      this.#owner.onMalformed(error.reason);
+      this.#owner.onMalformed(error.reason, error instanceof TlsRecord);
     }
   }
 }

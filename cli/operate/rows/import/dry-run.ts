@@ -4,7 +4,7 @@ import { type ExitCode, exitCode } from '../../../exit-code.ts';
 import type { ClusterContext } from '../../cluster/cluster-command.ts';
 import type { ClusterRows } from '../cluster-rows.ts';
 import { batchesIn, bytesOf, describeProgress } from './batches.ts';
-import { checkTable, type RequestedImport, withKeyHint } from './import-rows.ts';
+import { checkTable, type RequestedImport } from './import-rows.ts';
 import { RowCheck } from './row-check.ts';
 import { describeWarnings, RowSurvey } from './row-survey.ts';
 
@@ -76,6 +76,6 @@ function describeRefusals({ refused, firstRefusal }: RowSurvey): string[] {
   if (firstRefusal === null) return [];
   const { line, message } = firstRefusal;
   return [
-    `The table cannot take ${formatCounted(refused, 'row')}. The first is in line ${line}: ${withKeyHint(message)}.`,
+    `The table cannot take ${formatCounted(refused, 'row')}. The first is in line ${line}: ${message}.`,
   ];
 }

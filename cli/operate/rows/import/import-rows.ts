@@ -83,7 +83,7 @@ function reportStop(error: unknown, stop: Stop, { output, signal, connection }: 
   if (failure === null) throw error;
   const { exitCode: code, ...details } = failure;
   const isRefused = error instanceof CommandFailed && line !== undefined;
-  const message = isRefused ? `${placeOf(input, line)}: ${withKeyHint(details.message)}` : details.message;
+  const message = isRefused ? `${placeOf(input, line)}: ${details.message}` : details.message;
   const advice = adviceFor(failure, { ...stop, line });
   output.note(message, ...(summary.taken > 0 ? summary.lines : []), advice);
   output.record({ error: { ...details, message, advice }, line: line ?? null, ...summary.json }, []);
@@ -106,8 +106,3 @@ const INTERRUPTED: Failure = {
   advice: null,
   exitCode: exitCode.interrupted,
 };
-
-export function withKeyHint(message: string): string {
-  if (!/^\w+\.key must be/.test(message)) return message;
-  return `${message}. Check that this is one row with the fields of its key, and not an object around the rows`;
-}
