@@ -22,7 +22,7 @@ export function hostOperations(
   return {
     'hosts.list': {
       isAudited: false,
-      isMonitoring: true,
+      grant: 'status',
       parameters: [],
       run: async (call) => {
         const { copies, ...report } = await placed.list();

@@ -14,9 +14,9 @@ export interface NamedCaller {
 export const CALLER_NAME = /^[A-Za-z][\w-]{0,63}$/;
 /** The names of a definition are identifiers, so any other name after `call:` is a mistake, except for `QUEUE/GROUP`. */
 const GRANT =
-  /^(call:(\*|[A-Za-z]\w*(\*|\/(\*|[^*\p{Cc}\p{Cs}]+\*?))?)|(read|write|lock|job|user):(\*|[^*\p{Cc}\p{Cs}]+\*?)|sql:(read|write|\*)|admin:(status|\*))$/u;
+  /^(call:(\*|[A-Za-z]\w*(\*|\/(\*|[^*\p{Cc}\p{Cs}]+\*?))?)|(read|write|lock|job|user):(\*|[^*\p{Cc}\p{Cs}]+\*?)|sql:(read|write|\*)|admin:(status|read|\*))$/u;
 export const GRANT_FORMS =
-  'call:NAME, call:QUEUE/GROUP, read:KEY, write:KEY, lock:NAME, job:NAME or user:NAME, which may end in *, or sql:read, sql:write, sql:*, admin:status or admin:*';
+  'call:NAME, call:QUEUE/GROUP, read:KEY, write:KEY, lock:NAME, job:NAME or user:NAME, which may end in *, or sql:read, sql:write, sql:*, admin:status, admin:read or admin:*';
 
 export const isGrant = (text: unknown): boolean => typeof text === 'string' && GRANT.test(text);
 
@@ -31,6 +31,24 @@ export const hasLeftOver = (text: string): boolean =>
 export function patternsOf({ grants }: NamedCaller, kind: GrantKind): string[] {
   return grants.flatMap((grant) => (grant.startsWith(`${kind}:`) ? grant.slice(kind.length + 1) : []));
 }
+
+/** Each of these grants includes those before it. */
+const ADMIN_LEVELS = ['status', 'read', '*'] as const;
+export type AdminLevel = (typeof ADMIN_LEVELS)[number];
+
+export function hasAdminGrant({ grants }: NamedCaller, level: AdminLevel): boolean {
+  return ADMIN_LEVELS.slice(ADMIN_LEVELS.indexOf(level)).some((one) => grants.includes(`admin:${one}`));
+}
+
+/**
+ * Whether a caller can take a backup, but has no grant to change anything. A backup has the ids of all sessions, and an id is all that
+ * protects a session from being closed, or from having its sequence numbers used up. So such a caller may use no session.
+ */
+export function isBackupReader({ grants }: NamedCaller): boolean {
+  return grants.includes('admin:read') && grants.every((grant) => READING_GRANT.test(grant));
+}
+
+const READING_GRANT = /^(read:|user:|sql:read$|admin:(status|read)$)/;
 
 /** Returns null if the pattern matches only itself. */
 export const prefixOf = (pattern: string): string | null =>

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { copyFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it, vi } from 'vitest';
 import { differingLists } from '../../cli/operate/cluster/diagnosis/caller-findings.ts';
@@ -45,7 +45,7 @@ it('each grant allows its own commands, and a refusal names the missing one', as
   const [endpoints, folder] = [await endpointsOf('a'), temporaryFolder()];
   const member = await started({ ...program, endpoints, id: 'a' });
   await member.kv.put('a/1', 1);
-  const admins = ['admin:*'];
+  const admins = ['admin:read', 'admin:*'];
   const commands = [
     [['status'], ['admin:status', ...admins]],
     [
@@ -53,11 +53,12 @@ it('each grant allows its own commands, and a refusal names the missing one', as
       ['admin:status', ...admins],
     ],
     [['jobs'], ['admin:status', ...admins]],
-    [['backup', join(folder, 'backup')], admins],
+    [['backup', join(folder, 'backup'), '--service'], admins],
     [['rows', 'notes'], admins],
+    [['snapshot', '--group', 'default'], ['admin:*']],
     [
       ['kv', 'get', 'a/1'],
-      ['read:a/*', 'write:a/*'],
+      ['read:a/*', 'write:a/*', ...admins],
     ],
     [['kv', 'put', 'a/1', '2'], ['write:a/*']],
     [
@@ -87,6 +88,7 @@ it('each grant allows its own commands, and a refusal names the missing one', as
         : code !== 0 && /the caller ada lacks the grant/.test(out + err);
       if (!isRight) wrong.push(`${grant}: ${words.join(' ')}: ${code} ${out}${err}`);
     }
+    rmSync(join(folder, 'backup'), { force: true });
   }
   expect(wrong).toEqual([]);
   expect(member.log.join('\n')).toContain('admin call backup from ada at');

@@ -92,10 +92,10 @@ const ADMIN_CALLS = {
       const { members } = await admin.status();
       expect(members.map(({ status }) => status?.id)).toEqual(IDS);
     },
-    ['admin:status', 'admin:*'],
+    ['admin:status', 'admin:read', 'admin:*'],
   ],
   snapshot: [(admin, member) => admin.snapshot({ member }), ['admin:*']],
-  backup: [(admin, member) => Array.fromAsync(admin.backup({ member })), ['admin:*']],
+  backup: [(admin, member) => Array.fromAsync(admin.backup({ member })), ['admin:read', 'admin:*']],
   check: [(admin, member) => admin.checkConsistency({ member }), ['admin:*']],
 };
 
@@ -178,7 +178,7 @@ it('the gate has a rule for every kind of request in the client protocol', () =>
     rulesFor: () => ({ query: same, subscription: same }),
     queries: { encode: same, decode: same },
   };
-  const gate = new CallerGate(node, { name: 'worker' });
+  const gate = new CallerGate(node, { name: 'worker', grants: [] });
   expect(kinds).toContain('watch');
   expect(kinds.map((kind) => gate.request({ kind })?.kind)).toEqual(kinds);
 });

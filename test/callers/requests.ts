@@ -17,15 +17,19 @@ export const GRANTS = [
   'sql:write',
   'sql:*',
   'admin:status',
+  'admin:read',
   'admin:*',
 ];
 
-const READERS = ['read:a/*', 'write:a/*'];
+const READERS_OF_ALL = ['admin:read', 'admin:*'];
+const READERS = ['read:a/*', 'write:a/*', ...READERS_OF_ALL];
+/** A transaction is a command, which `admin:read` alone does not allow. */
+const COMPARERS = ['read:a/*', 'write:a/*', 'admin:*'];
 const WRITERS = ['write:a/*'];
 const LOCKERS = ['lock:a/*'];
-const OBSERVERS = [...LOCKERS, 'admin:*'];
+const OBSERVERS = [...LOCKERS, ...READERS_OF_ALL];
 const LEASERS = ['write:a/*', 'lock:a/*', 'job:nightly', 'admin:*'];
-const MONITORS = ['admin:status', 'admin:*'];
+const MONITORS = ['admin:status', ...READERS_OF_ALL];
 const NO_LEASE = 987_654;
 
 /** Resolves once the member has accepted the subscription. */
@@ -58,7 +62,7 @@ const keys = {
   'put of the record of another job': [command('put', '.kontiki/jobs/other', 'x', 0), []],
   puts: [command('puts', ['a/1', 1, 0, 'a/2', 2, 0]), WRITERS],
   'puts with one other key': [command('puts', ['a/1', 1, 0, 'b', 2, 0]), []],
-  'transaction that reads': [transaction([['version', 'a/1', '>', 0]], [['get', 'a/', 'a0', 10]]), READERS],
+  'transaction that reads': [transaction([['version', 'a/1', '>', 0]], [['get', 'a/', 'a0', 10]]), COMPARERS],
   'transaction that deletes': [transaction([], [['delete', 'a/2', 'a/3', true]]), WRITERS],
   'transaction that deletes beyond the prefix': [transaction([], [['delete', 'a/2', null, true]]), []],
   'transaction that compares another key': [
@@ -86,21 +90,21 @@ const keys = {
   jump: [command('jump', 1), ['admin:*']],
   'put in the name of another caller': [command('as', 'other', 'put', 'a/1', 1, 0), []],
   get: [query('get', 'a/1'), READERS],
-  'get of one key': [query('get', 'b'), ['read:b']],
-  'get of a longer key': [query('get', 'bb'), []],
+  'get of one key': [query('get', 'b'), ['read:b', ...READERS_OF_ALL]],
+  'get of a longer key': [query('get', 'bb'), READERS_OF_ALL],
   range: [query('range', 'a/', 'a0', 10, 0), READERS],
-  'range of all keys': [query('range', '', null, 10, 0), []],
+  'range of all keys': [query('range', '', null, 10, 0), READERS_OF_ALL],
   'range of the jobs': [query('range', '.kontiki/jobs/', '.kontiki/jobs0', 10, 0), MONITORS],
   revision: [query('revision'), GRANTS],
   lease: [query('lease', NO_LEASE), LEASERS],
   grants: [query('grants', NO_LEASE), LEASERS],
   lock: [query('lock', 'a/x'), OBSERVERS],
   locks: [query('locks', 'a/', 'a0'), OBSERVERS],
-  'locks with any name': [query('locks', '', null), ['admin:*']],
+  'locks with any name': [query('locks', '', null), READERS_OF_ALL],
   leader: [query('leader', 'a/x'), OBSERVERS],
   status: [query('status'), MONITORS],
   'watch of a prefix': [follow('coordination.keys', { from: 'a/', to: 'a0' }), READERS],
-  'watch of all keys': [follow('coordination.keys'), []],
+  'watch of all keys': [follow('coordination.keys'), READERS_OF_ALL],
   'watch of an election': [follow('coordination.locks', one('ea/x')), OBSERVERS],
   'watch of a lease': [follow('coordination.locks', one('l1')), LEASERS],
   'watch of all locks': [follow('coordination.locks'), []],

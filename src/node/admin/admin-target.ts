@@ -2,6 +2,7 @@ import type { LeaderAddress } from '../../common/errors.ts';
 import type { MembershipOptions, RequestedChange } from '../../common/requests/membership.ts';
 import type { RequestOptions } from '../../common/requests/request.ts';
 import type { ConsistencyCheck, RepairStateOptions, StateRepaired } from '../../common/status/consistency.ts';
+import type { NodeStatus } from '../../common/status/node-status.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import type { Configuration } from '../../raft/membership/configuration.ts';
@@ -12,7 +13,7 @@ import type { ActivationOptions } from '../versions/activation-request.ts';
 export interface AdminTarget {
   /** The public methods of the `RaftNode`. Importing the class would form a cycle. */
   readonly node: {
-    status(): object;
+    status(): NodeStatus;
     changeMembership(change: RequestedChange, options: MembershipOptions): Promise<Configuration>;
     abortMembershipChange(options: RequestOptions): Promise<Configuration>;
     transferLeadership(to: NodeId | null, options: RequestOptions): Promise<LeaderAddress>;

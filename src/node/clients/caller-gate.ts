@@ -1,13 +1,16 @@
 import type { ClientRequest } from '../../common/client-protocol/client-request.ts';
 import { ProposalDropped, ReadFailed } from '../../common/errors.ts';
 import type { EncodedEvent } from '../../common/subscriptions/credit.ts';
-import type { NamedCaller } from '../../platform/grants.ts';
+import { isBackupReader, type NamedCaller } from '../../platform/grants.ts';
 import { type CallerRules, NotAllowed } from '../base/caller-rules.ts';
 import type { StoredEvent } from '../events/event-history.ts';
 import { markRefusalOfGate } from '../reads/query-failure.ts';
 import type { ServingNode } from './serving-node.ts';
 
 type GateNode = Pick<ServingNode, 'rulesFor' | 'onCallerRefused' | 'queries' | 'queryWeights'>;
+
+const NO_SESSIONS =
+  'may use no session, and so make no command, because it has "admin:read" and no grant that changes anything';
 
 /**
  * The one place that checks the grants of a named caller. It runs on the member that has the caller's connection, before a
@@ -18,6 +21,7 @@ export class CallerGate {
   readonly #node: GateNode;
   readonly #name: string;
   readonly #rules: CallerRules;
+  readonly #mayUseSessions: boolean;
   /** The subscribers of one channel share the bytes of an event in a message, so they share its view too. */
   readonly #views = new WeakMap<StoredEvent, EncodedEvent>();
 
@@ -25,12 +29,13 @@ export class CallerGate {
     this.#node = node;
     this.#name = caller.name;
     this.#rules = node.rulesFor(caller);
+    this.#mayUseSessions = !isBackupReader(caller);
   }
 
   /**
    * Returns the request to serve in the place of the caller's.
    *
-   * @throws ReadFailed, or what the codec throws.
+   * @throws ReadFailed, ProposalDropped, or what the codec throws.
    */
   request(request: ClientRequest): ClientRequest {
     switch (request.kind) {
@@ -51,9 +56,12 @@ export class CallerGate {
         } catch (error) {
           throw this.#refusal(ReadFailed, error);
         }
-      // These reveal no data. They name only requests of this channel, or a session whose random id only its owner has.
-      case 'open-session':
+      // A session has a random id, which only its owner knows, and the readers of a backup.
       case 'close-session':
+        if (this.#mayUseSessions) return request;
+        throw this.#refusal(ProposalDropped, new NotAllowed(NO_SESSIONS));
+      // These reveal no data, and name only requests of this channel.
+      case 'open-session':
       case 'barrier':
       case 'credit':
       case 'cancel':
@@ -65,7 +73,10 @@ export class CallerGate {
   /** @throws ProposalDropped */
   command(command: unknown): unknown {
     try {
-      return this.#rules.command(command);
+      const allowed = this.#rules.command(command);
+      // Even a transaction that only reads is a command of a session.
+      if (!this.#mayUseSessions) throw new NotAllowed(NO_SESSIONS);
+      return allowed;
     } catch (error) {
       throw this.#refusal(ProposalDropped, error);
     }

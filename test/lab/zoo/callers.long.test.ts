@@ -9,6 +9,7 @@ import { mutatedBuild } from './mutated-build.ts';
 const cases = [
   ['refused-lease-command-applies', 'grants-enforced', /^the state (has|lacks) /],
   ['batch-checks-its-first-put', 'grants-enforced', /"puts".* was answered, although/],
+  ['backup-reader-uses-sessions', 'grants-enforced', /"version".* was answered, although .*admin:read/],
   ['key-event-shows-its-transaction', 'callers-separate', /for a watch of /],
   ['users-share-idempotency-keys', 'callers-separate', /for claim\(/],
   ['retry-through-another-caller-runs-again', 'grants-enforced', /of the user \w+ twice$/],

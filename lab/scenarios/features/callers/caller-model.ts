@@ -14,7 +14,11 @@ const GRANTS = [
   ...KEY_PATTERNS.flatMap((pattern) => [`read:${pattern}`, `write:${pattern}`]),
   'lock:door',
   'sql:*',
+  'admin:read',
 ];
+const READING_GRANTS = /^(read:|user:|admin:read$)/;
+/** The share of the callers, in thousandths, that have `admin:read` and can change nothing. Independent draws would seldom give one. */
+const BACKUP_READERS_PER_MILLE = 100;
 
 export class CallerModel {
   /** Null for a holder of the secret, which has all rights. */
@@ -28,10 +32,11 @@ export class CallerModel {
 
   static draw(name: string, random: SimulatedRandom): CallerModel {
     const perMille = pick(random, [100, 200, 350]);
-    return new CallerModel(
-      name,
-      GRANTS.filter(() => random.chance(perMille)),
-    );
+    const grants = GRANTS.filter(() => random.chance(perMille));
+    if (!random.chance(BACKUP_READERS_PER_MILLE)) return new CallerModel(name, grants);
+    return new CallerModel(name, [
+      ...new Set(['admin:read', ...grants.filter((grant) => READING_GRANTS.test(grant))]),
+    ]);
   }
 
   mayCall(name: string, user: string | null): boolean {
@@ -40,11 +45,16 @@ export class CallerModel {
 
   /** A range with a prefix is allowed just if the key `prefix*` is, because no grant has a `*` before its end. */
   mayRead(key: string): boolean {
-    return this.#has(`read:${key}`) || this.mayWrite(key);
+    return this.#has(`read:${key}`) || this.mayWrite(key) || this.#has('admin:read');
   }
 
   mayWrite(key: string): boolean {
     return this.#has(`write:${key}`);
+  }
+
+  /** Every command needs a session, even one that only reads. */
+  get mayUseSessions(): boolean {
+    return !this.grants.includes('admin:read') || this.grants.some((grant) => !READING_GRANTS.test(grant));
   }
 
   get mayHaveLeases(): boolean {

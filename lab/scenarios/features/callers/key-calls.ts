@@ -42,6 +42,7 @@ export class KeyCalls implements GroupCalls {
       () => this.#transact(episode),
       () => this.#delete(episode),
       () => this.#read(episode),
+      () => this.#compare(episode),
       () => this.#watch(episode),
       () => this.#grant(episode),
       () => this.#useLease(episode),
@@ -117,6 +118,14 @@ export class KeyCalls implements GroupCalls {
       keys,
       isRestAllowed,
     );
+  }
+
+  #compare(episode: Episode): Promise<unknown> {
+    const { caller } = episode;
+    const key = this.#oldKey(episode);
+    return this.#propose(episode, ['transaction', [['version', key, '>', 0]], [], []], {
+      isAllowed: caller.mayRead(key) && caller.mayUseSessions,
+    });
   }
 
   #delete(episode: Episode): Promise<unknown> {

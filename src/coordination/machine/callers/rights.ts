@@ -1,5 +1,11 @@
 import { requireGrant } from '../../../node/base/caller-rules.ts';
-import { matcherOf, type NamedCaller, patternsOf, prefixOf } from '../../../platform/grants.ts';
+import {
+  hasAdminGrant,
+  matcherOf,
+  type NamedCaller,
+  patternsOf,
+  prefixOf,
+} from '../../../platform/grants.ts';
 import { READING_PREFIX } from '../../jobs/job-readings.ts';
 import { prefixEnd, successor } from '../../key-order.ts';
 import { JOB_KEY_PREFIX, JOB_LOCK_PREFIX, JOB_REQUEST_PREFIX } from '../../protocol.ts';
@@ -58,8 +64,9 @@ export interface Rights {
  * that publish its instances' clocks. `kontiki status` reads the state of all jobs, and `kontiki jobs` asks for manual runs.
  */
 export function rightsOf(caller: NamedCaller): Rights {
-  const [jobs, admin] = [patternsOf(caller, 'job'), patternsOf(caller, 'admin')];
-  const [isAdmin, isMonitor] = [admin.includes('*'), admin.length > 0];
+  const jobs = patternsOf(caller, 'job');
+  const [isAdmin, isMonitor] = [hasAdminGrant(caller, '*'), hasAdminGrant(caller, 'status')];
+  const all = hasAdminGrant(caller, 'read') ? ['*'] : [];
   const monitored = isMonitor ? ['*'] : [];
   const write = [
     ...patternsOf(caller, 'write'),
@@ -70,14 +77,20 @@ export function rightsOf(caller: NamedCaller): Rights {
   const requests = jobs.length > 0 ? [`${JOB_REQUEST_PREFIX}*`] : [];
   const lock = [...patternsOf(caller, 'lock'), ...locksOf(jobs)];
   return {
-    read: new Names('read', [...patternsOf(caller, 'read'), ...write, ...requests, ...keysOf(monitored)]),
+    read: new Names('read', [
+      ...patternsOf(caller, 'read'),
+      ...write,
+      ...requests,
+      ...keysOf(monitored),
+      ...all,
+    ]),
     write: new Names('write', write),
     lock: new Names('lock', lock),
     observe: new Names('lock', [
       ...lock,
       ...locksOf(monitored),
       ...(isMonitor ? [`${READING_PREFIX}*`] : []),
-      ...(isAdmin ? ['*'] : []),
+      ...all,
     ]),
     isAdmin,
     isMonitor,

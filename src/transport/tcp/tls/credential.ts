@@ -7,20 +7,24 @@ import type { NamedCaller } from '../../../platform/grants.ts';
 import type { TlsOptions } from './tls-options.ts';
 
 const PREFIX = 'kontiki-caller.';
-/** A release that adds a restriction needs another number, so that earlier members refuse the credential. */
-const SCHEME = 'kontiki-caller-1:';
+/**
+ * A release that adds a restriction needs another number, so that earlier members refuse the credential. Number 2 is for the grant
+ * `admin:read`, whose holder a member of 0.13.0 would let use the sessions that it has found in a backup.
+ */
+const schemeOf = ({ grants }: NamedCaller): string =>
+  `kontiki-caller-${grants.includes('admin:read') ? 2 : 1}:`;
+const KNOWN_SCHEME = /^URI:kontiki-caller-[12]:/;
 
 export const isCredential = (text: string): boolean => text.startsWith(PREFIX);
 
 export function uriOf(caller: NamedCaller): string {
-  return SCHEME + Buffer.from(JSON.stringify(caller)).toString('base64url');
+  return schemeOf(caller) + Buffer.from(JSON.stringify(caller)).toString('base64url');
 }
 
 /** The certificate must have been verified. Returns null if it has another scheme. */
 export function callerIn({ subjectaltname = '' }: PeerCertificate): NamedCaller | null {
-  const head = `URI:${SCHEME}`;
-  if (!subjectaltname.startsWith(head)) return null;
-  return JSON.parse(Buffer.from(subjectaltname.slice(head.length), 'base64url').toString());
+  if (!KNOWN_SCHEME.test(subjectaltname)) return null;
+  return JSON.parse(Buffer.from(subjectaltname.replace(KNOWN_SCHEME, ''), 'base64url').toString());
 }
 
 export function encodeCredential(

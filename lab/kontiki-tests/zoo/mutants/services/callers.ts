@@ -24,6 +24,13 @@ export const callerMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'backup-reader-uses-sessions',
+    description: 'A caller that can only read, and can take a backup, may send commands in a session.',
+    file: 'src/node/clients/caller-gate.js',
+    edits: [{ find: '!isBackupReader(caller)', plant: 'true' }],
+  },
+  {
+    ...common,
     name: 'key-event-shows-its-transaction',
     description:
       'A watch of keys gets all changes of a transaction, also those that its caller may not read.',
