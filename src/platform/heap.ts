@@ -2,6 +2,8 @@
 export interface HeapUsage {
   readonly limit: number;
   readonly used: number;
+  /** The bytes of the young generation, which are mostly garbage, and no part of `used`. Default: none. */
+  readonly young?: number;
 }
 
 /** The heap of one thread. Replicas that get the same object share its memory. This interface is not public. */
@@ -10,6 +12,8 @@ export interface Heap {
   usage(): HeapUsage;
   /** Returns the `limit` alone, quickly enough for every request. */
   limit(): number;
+  /** Collects all garbage, which blocks the thread for seconds if the heap is large. A simulated heap has no garbage. */
+  collect?(): void;
 }
 
 /** The key under which the `platform` option of a simulated process holds its `Heap`. */

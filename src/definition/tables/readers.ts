@@ -4,6 +4,8 @@ import { type RangeEntry, RangeIndex } from '../../node/events/range-index.ts';
 
 /** A query that reads more keys and ranges of one tree is given a single range that covers them all. */
 const RANGES_MAX = 4096;
+/** The same holds once they take this much memory, because a key that is looked up may have any length. */
+const RANGES_BYTES_MAX = 4 * 2 ** 20;
 /** The memory that one key or range of a query takes besides its text. */
 const RANGE_BYTES = 400;
 
@@ -67,22 +69,50 @@ export class Readers {
   }
 }
 
+/** The keys and ranges that a running query has read of one tree. Once they are too many, one range that covers them takes their place. */
+class TreeReads {
+  /** Null once the cover has replaced them. */
+  #ranges: Range[] | null = [];
+  #bytes = 0;
+  #cover: [from: string, to: string] | null = null;
+
+  get ranges(): readonly Range[] {
+    return this.#ranges ?? [this.#cover as Range];
+  }
+
+  add(range: Range): void {
+    if (this.#ranges === null) {
+      this.#widenCover(range);
+      return;
+    }
+    this.#bytes += bytesOf(range);
+    if (this.#ranges.push(range) <= RANGES_MAX && this.#bytes <= RANGES_BYTES_MAX) return;
+    for (const earlier of this.#ranges) this.#widenCover(earlier);
+    this.#ranges = null;
+  }
+
+  #widenCover([from, to]: Range): void {
+    const end = to ?? `${from}\0`;
+    this.#cover ??= [from, end];
+    if (from < this.#cover[0]) this.#cover[0] = from;
+    if (end > this.#cover[1]) this.#cover[1] = end;
+  }
+}
+
 /** Collects the reads of a query while it runs. */
 export class ReadLog {
-  readonly ranges = new Map<Readers, Range[]>();
+  readonly trees = new Map<Readers, TreeReads>();
 
   addKey(readers: Readers, key: string): void {
-    this.#add(readers, [key, null]);
+    this.#readsOf(readers).add([key, null]);
   }
 
   addRange(readers: Readers, from: string, to: string): void {
-    if (from < to) this.#add(readers, [from, to]);
+    if (from < to) this.#readsOf(readers).add([from, to]);
   }
 
-  #add(readers: Readers, range: Range): void {
-    const ranges = this.ranges.get(readers);
-    if (ranges === undefined) this.ranges.set(readers, [range]);
-    else ranges.push(range);
+  #readsOf(readers: Readers): TreeReads {
+    return this.trees.getOrInsertComputed(readers, () => new TreeReads());
   }
 }
 
@@ -94,10 +124,10 @@ export class ReadSet implements ReadSet {
 
   constructor(log: ReadLog, onStale: () => void) {
     this.#onStale = onStale;
-    for (const [readers, ranges] of log.ranges)
-      for (const range of ranges.length <= RANGES_MAX ? ranges : [coverOf(ranges)]) {
+    for (const [readers, { ranges }] of log.trees)
+      for (const range of ranges) {
         this.#joined.push([readers, readers.join(range, this)]);
-        this.memoryBytes += RANGE_BYTES + 3 * (range[0].length + (range[1]?.length ?? 0));
+        this.memoryBytes += bytesOf(range);
       }
   }
 
@@ -114,13 +144,6 @@ export class ReadSet implements ReadSet {
   }
 }
 
-function coverOf(ranges: readonly Range[]): Range {
-  let [lowest] = ranges[0] as Range;
-  let end = '';
-  for (const [from, to] of ranges) {
-    const ownEnd = to ?? `${from}\0`;
-    if (from < lowest) lowest = from;
-    if (ownEnd > end) end = ownEnd;
-  }
-  return [lowest, end];
+function bytesOf([from, to]: Range): number {
+  return RANGE_BYTES + 3 * (from.length + (to?.length ?? 0));
 }

@@ -57,7 +57,7 @@ export class LoggedMigrations {
    */
   async record(migration: Migration): Promise<void> {
     const { database } = this.#handlers;
-    const recorder = new MigrationRecorder(this.bytesMax() - this.partsBytes);
+    const recorder = new MigrationRecorder(this.bytesMax() - this.partsBytes, database.shared.kept);
     let records: readonly Uint8Array[] = [];
     database.shared.journal = recorder;
     database.shared.rowsRead = 0;

@@ -1,5 +1,6 @@
 import { CONTENT_PART_BYTES, encodeContentRecord } from '../../storage/library-format.ts';
 import type { Database } from '../tables/database.ts';
+import type { KeptMemory } from '../tables/kept-memory.ts';
 import { PREFIX_END } from '../tables/sort-key.ts';
 import { ROW_OVERHEAD_BYTES, type Store, type Write } from '../tables/store.ts';
 import { encodeWrites } from './row-writes.ts';
@@ -7,6 +8,8 @@ import { encodeWrites } from './row-writes.ts';
 const MIB = 2 ** 20;
 /** Smaller writes are kept as they were made, even if later ones have replaced most of them. */
 const REWRITTEN_BYTES_MIN = MIB;
+/** The memory of a write is an estimate, and an error in it must not count as memory that the migration keeps. */
+const EXCLUDED_MARGIN = 1.25;
 
 /** Encodes the writes of a migration while it makes them, so that the work shares its slices. */
 export class MigrationRecorder {
@@ -14,6 +17,7 @@ export class MigrationRecorder {
   rowsWritten = 0;
   #records: Uint8Array[] = [];
   readonly #bytesMax: number;
+  readonly #kept: KeptMemory;
   readonly #stores = new Set<Store>();
   readonly #group: Write[] = [];
   #groupBytes = 0;
@@ -22,7 +26,8 @@ export class MigrationRecorder {
   #writtenBytes = 0;
 
   /** @param bytesMax - The memory that the new rows may take beside the old ones. */
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, kept: KeptMemory) {
+    this.#kept = kept;
     this.#bytesMax = bytesMax;
   }
 
@@ -38,8 +43,10 @@ export class MigrationRecorder {
     this.#group.push(write);
     this.#groupBytes += bytes;
     // The row's own entries are not in the indexes yet, so it counts with the table's average.
-    if (write.row !== undefined)
-      this.#writtenBytes += bytes + ROW_OVERHEAD_BYTES + write.store.indexBytes / write.store.size;
+    const memoryBytes = bytes + ROW_OVERHEAD_BYTES + write.store.indexBytes / Math.max(1, write.store.size);
+    if (write.row !== undefined) this.#writtenBytes += memoryBytes;
+    // A deletion takes memory too, because it copies nodes of the trees.
+    this.#kept.exclude(EXCLUDED_MARGIN * memoryBytes);
     if (this.#groupBytes >= CONTENT_PART_BYTES / 2) this.#endGroup();
     if (this.#writtenBytes > this.#bytesMax && this.#tableBytes > this.#bytesMax)
       throw new Error(

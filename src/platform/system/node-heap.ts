@@ -1,5 +1,5 @@
 import { totalmem } from 'node:os';
-import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics, queryObjects } from 'node:v8';
 import { resourceLimits } from 'node:worker_threads';
 import { type Heap, type HeapUsage, simulatedHeap } from '../heap.ts';
 import { cgroupMemoryLimit } from './node-cgroup.ts';
@@ -15,7 +15,7 @@ const SEMISPACE_MIB_MAX = 64;
 let oldGenerationBytes: number | undefined;
 let container = { limit: 0, readAt: Number.NEGATIVE_INFINITY };
 
-export const nodeHeap: Heap = { limit, usage };
+export const nodeHeap: Heap = { limit, usage, collect };
 
 /**
  * Returns the heap that belongs to a `platform` option. A simulation must not depend on the real heap, so a platform with a
@@ -33,8 +33,16 @@ function limit(): number {
 }
 
 function usage(): HeapUsage {
-  const spaces = getHeapSpaceStatistics().filter(({ space_name }) => !space_name.startsWith('new_'));
-  return { limit: limit(), used: spaces.reduce((sum, space) => sum + space.space_used_size, 0) };
+  let [used, young] = [0, 0];
+  for (const { space_name, space_used_size } of getHeapSpaceStatistics())
+    if (space_name.startsWith('new_')) young += space_used_size;
+    else used += space_used_size;
+  return { limit: limit(), used, young };
+}
+
+/** A search for objects begins with a full collection. `gc()` would need a flag, and those belong to the application. */
+function collect(): void {
+  queryObjects(class {}, { format: 'count' });
 }
 
 /** V8 reports only the sum of both generations' limits. Its flags override the limit of a worker. */

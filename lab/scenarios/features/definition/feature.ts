@@ -67,7 +67,7 @@ export const definitionFeature: Feature = {
   situations: {
     'src/definition/tables/database.js': {
       'a refusal undoes several writes': ['this.#takeBack(undo.splice(kept));', 'undo.length > kept + 1'],
-      'a migration converts a row': 'yield decodeRow(row);',
+      'a migration converts a row': 'yield readRow(this.shared, row);',
     },
     'src/definition/tables/read-limits.js': {
       "a query's list exceeds the weight limit": 'throw context.query.failure;',

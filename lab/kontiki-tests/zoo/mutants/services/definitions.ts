@@ -27,8 +27,8 @@ export const definitionMutants: readonly Mutant[] = [
     file: STORE,
     edits: [
       {
-        find: 'return row === undefined ? undefined : decodeRow(row);',
-        plant: `if (row !== this.lastRow) [this.lastRow, this.lastValue] = [row, row && decodeRow(row)];
+        find: 'return this.isInternal ? decodeRow(row) : readRow(this.#shared, row);',
+        plant: `if (row !== this.lastRow) [this.lastRow, this.lastValue] = [row, decodeRow(row)];
           return this.lastValue;`,
       },
     ],
