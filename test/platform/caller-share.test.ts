@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { exceedsShare } from '../../src/common/caller-share.ts';
+import { exceedsShare } from '../../src/platform/caller-share.ts';
 
 /** Lets one more caller take all that it can, and returns how much that is. */
 function greedy(limit: number, usedBefore: number): number {
