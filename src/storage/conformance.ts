@@ -5,6 +5,7 @@
  * @module kontiki/storage/conformance
  */
 
+import { checkRule } from '../platform/conformance-rule.ts';
 import { type InPlace, Place, type StorageFixture } from './conformance/case-context.ts';
 import { committedCases } from './conformance/committed-cases.ts';
 import { compactionCases } from './conformance/compaction-cases.ts';
@@ -44,7 +45,7 @@ export function storageConformance(
       async () => {
         const context = new Place(await makeFixture());
         try {
-          await body(context);
+          await checkRule(`a storage ${caseName}`, () => body(context));
         } finally {
           await context.dispose();
         }

@@ -16,7 +16,7 @@ export type { SnapshotMeta } from '../raft/log/snapshot.ts';
 export interface Storage {
   /**
    * @throws StorageRefused if the stored data cannot be opened: it belongs to another replica or cluster, is
-   *   in use, has a newer format, or is damaged. `reason` says which.
+   *   in use, has a newer format, or is damaged. `reason` says which. An id or a group that `refuseBadName` rejects is refused too.
    */
   open(request: StorageOpenRequest): Promise<StorageInstance>;
 }
@@ -86,7 +86,7 @@ export interface StorageInstance {
   readonly groups?: readonly GroupId[] | undefined;
   /**
    * Durably records which cluster the storage belongs to. The id is set only once in a storage's lifetime,
-   * while the storage is empty.
+   * while the storage is empty. A repeated call changes nothing, and one with another id rejects.
    */
   adoptCluster(clusterId: ClusterId): Promise<void>;
   /**
@@ -122,7 +122,8 @@ export interface StorageInstance {
   /**
    * Finishes pending operations, syncs the record of how far each log is durable (the durability watermark),
    * and releases the directory. Idempotent. It may never resolve if the disk hangs; a node stops waiting for
-   * it after 10 s.
+   * it after 10 s. A snapshot whose chunks are still arriving is abandoned. Its write, later writes and later
+   * calls of `latest` reject with StorageFailed.
    */
   close(): Promise<void>;
 }
@@ -145,7 +146,9 @@ export interface OpenLogOptions {
 
 export interface StorageIdentity {
   readonly id: NodeId;
+  /** Sixteen random hexadecimal digits, in lower case. */
   readonly incarnation: Incarnation;
+  /** It is 1 at the first open of an incarnation, and grows by one with each later open. */
   readonly boot: number;
   /** The id of the cluster that the storage belongs to, or null until `adoptCluster` is called. */
   readonly clusterId: ClusterId | null;
@@ -320,7 +323,8 @@ export interface WriteRequest {
  * and then the directory is synced. `latest` returns only complete, verified snapshots.
  *
  * The storage retains the newest snapshot, the oldest one at or above the durable floor (compaction point),
- * the one read most recently, and any that are held. It deletes the others once a newer one is durable and
+ * the one read most recently unless the floor has passed it, and any that are held. A read of a held snapshot does not
+ * count, so that a backup displaces no transfer. It deletes the others once a newer one is durable and
  * verified. `fileStorage` retains the second and third kind only while its disk has ample room for them.
  */
 export interface SnapshotStorage {
@@ -334,7 +338,8 @@ export interface SnapshotStorage {
    */
   latest(options?: { readonly coveredIndex: Index }): Promise<SnapshotMeta | null>;
   /**
-   * Reads a byte range of a snapshot, clamped to the end of its content. Concurrent reads are allowed.
+   * Reads a byte range of a snapshot, clamped to the end of its content. Concurrent reads are allowed. Rejects with
+   * RangeError unless the offset and the length are non-negative integers.
    *
    * Rejects with SnapshotMismatch if that exact snapshot is no longer retained, which does not fail the
    * storage: a durable compaction point above it or a newer snapshot may have removed it, or one with the
@@ -353,7 +358,7 @@ export interface SnapshotStorage {
    * requested only after the previous one is written.
    *
    * If `expected` is given and the size or digest differs, the write rejects with SnapshotMismatch and the
-   * snapshot never becomes visible; this does not fail the storage. If `chunks` throws, the write rejects
+   * snapshot never becomes visible; this does not fail the storage. No chunk is requested beyond that size. If `chunks` throws, the write rejects
    * with that error and leaves nothing behind.
    */
   write(
@@ -365,6 +370,7 @@ export interface SnapshotStorage {
 
 /** The counters of one storage instance since it was opened. They remain readable after it is closed. */
 export interface StorageStats {
+  /** The calls of `write` that have become durable. */
   readonly writes: number;
   readonly blocks: number;
   readonly syncs: number;
@@ -375,7 +381,7 @@ export interface StorageStats {
    * `rawBytes / bytesWritten`.
    */
   readonly rawBytes: number;
-  /** The number of writes that were submitted but are not durable yet. */
+  /** The number of writes that were submitted but are not durable yet. On a synchronous medium, it is always 0. */
   readonly pendingWrites: number;
   /**
    * A histogram of how long it took to append to the log and sync it, with one sample for each sync counted

@@ -1,3 +1,4 @@
+import { checkRule } from '../platform/conformance-rule.ts';
 import { addressingCases } from './conformance/addressing-cases.ts';
 import { deliveryCases } from './conformance/delivery-cases.ts';
 import { lifecycleCases } from './conformance/lifecycle-cases.ts';
@@ -55,7 +56,7 @@ function caseRunner(hooks: ConformanceHooks, makeFixture: () => ConformanceFixtu
       async () => {
         const world = new World(makeFixture());
         try {
-          await body(world);
+          await checkRule(`a transport ${title}`, () => body(world));
         } finally {
           await world.close();
         }

@@ -4,7 +4,7 @@ import { describeRecord } from './disk-model/journal.ts';
 import type { StorageFactory } from './disk-model/storage-process.ts';
 import type { Damage, DamageKind } from './faults/damage.ts';
 import { bitFlips, largeDamages, missingFiles } from './faults/file-damages.ts';
-import { asCheckFailed, type CheckFailed } from './verification/check-failed.ts';
+import { asCheckFailed, CheckFailed } from './verification/check-failed.ts';
 import { checkCrashRecovery, checkDamageRecovery, type Verdict } from './verification/check-recovery.ts';
 import { ImageReader } from './verification/image-reader.ts';
 import { Recorder, type Recording } from './verification/recording.ts';
@@ -160,8 +160,9 @@ class Certifier {
   async #record(workload: Workload): Promise<Recording> {
     this.#workloads += 1;
     const recording = await new Recorder(this.#factory, workload, this.#options.seed).run();
-    if (recording.failure === null) return recording;
-    throw failed(recording, 'none; the storage was only closed, killed and reopened', recording.failure);
+    const failure = avoidsDisk(recording) ?? recording.failure;
+    if (failure === null) return recording;
+    throw failed(recording, 'none; the storage was only closed, killed and reopened', failure);
   }
 
   async #checkCrashStates(recording: Recording): Promise<void> {
@@ -230,6 +231,18 @@ class Certifier {
       throw failed(recording, `${description}, after the storage was ${how}`, asCheckFailed(error));
     }
   }
+}
+
+/** Every open stores its boot number. A storage that keeps it elsewhere would get no fault, and fail for a misleading reason. */
+function avoidsDisk({ journal, failure }: Recording): CheckFailed | null {
+  if (journal.some(({ kind }) => kind === 'write' || kind === 'database write')) return null;
+  return new CheckFailed({
+    expected:
+      'a storage that keeps its data through the `disk` or `openDatabase` of the platform that it is given',
+    found:
+      'the storage does not use the simulated disk, so it cannot be certified' +
+      (failure === null ? '' : `. It has also failed with ${failure.found}`),
+  });
 }
 
 function failed(

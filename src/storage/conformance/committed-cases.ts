@@ -1,4 +1,4 @@
-import { deepStrictEqual, strictEqual } from 'node:assert/strict';
+import { sameData, sameValue } from './assertions.ts';
 import type { InPlace } from './case-context.ts';
 import { commands, hardStateWithTerm, positionAt, Writer } from './requests.ts';
 
@@ -14,8 +14,8 @@ export function committedCases(it: InPlace): void {
     // No write follows this position, so only closing can store it.
     a.log.saveCommitted({ index: 7, term: 2 });
     const reopened = await context.reopen();
-    deepStrictEqual((await reopened.openLog('a')).recovered.committed, { index: 7, term: 2 });
-    strictEqual((await reopened.openLog('b')).recovered.committed, undefined);
+    sameData((await reopened.openLog('a')).recovered.committed, { index: 7, term: 2 });
+    sameValue('`recovered.committed`', (await reopened.openLog('b')).recovered.committed, undefined);
   });
 
   it('keeps the committed position through reopenings, truncations and compactions', async (context) => {
@@ -28,7 +28,7 @@ export function committedCases(it: InPlace): void {
     await second.write({ ...hardStateWithTerm(2), cutFrom: 5, entries: commands(5, 7, 2) });
     await instance.snapshots('a').write(positionAt(2, 1), [Buffer.from('state')]);
     await second.write({ floor: positionAt(2, 1) });
-    deepStrictEqual((await (await context.reopen()).openLog('a')).recovered.committed, { index: 4, term: 1 });
+    sameData((await (await context.reopen()).openLog('a')).recovered.committed, { index: 4, term: 1 });
   });
 
   it('erases the committed position when it is wiped', async (context) => {
@@ -41,6 +41,10 @@ export function committedCases(it: InPlace): void {
     // The new log has an entry with the same index and term, which is not committed.
     await new Writer(await wiped.openLog('a')).write({ ...hardStateWithTerm(1), entries: commands(1, 3, 1) });
     old.log.saveCommitted({ index: 3, term: 1 });
-    strictEqual((await (await context.reopen()).openLog('a')).recovered.committed, undefined);
+    sameValue(
+      '`recovered.committed`',
+      (await (await context.reopen()).openLog('a')).recovered.committed,
+      undefined,
+    );
   });
 }

@@ -1,5 +1,6 @@
-import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict';
+import { rejects } from 'node:assert/strict';
 import { EntriesGone } from '../errors.ts';
+import { sameData, sameValue } from './assertions.ts';
 import type { InPlace } from './case-context.ts';
 import { commands, contentOf, hardStateWithTerm, positionAt, sameEntries, Writer } from './requests.ts';
 
@@ -15,13 +16,13 @@ export function compactionCases(it: InPlace): void {
     await writer.write({ entries: commands(9, 10, 2) });
 
     const reopened = new Writer(await (await context.reopen()).openLog('a'));
-    deepStrictEqual(reopened.log.recovered.floor, positionAt(6, 2));
-    deepStrictEqual(reopened.log.recovered.runs, [{ term: 2, firstIndex: 7 }]);
+    sameData(reopened.log.recovered.floor, positionAt(6, 2));
+    sameData(reopened.log.recovered.runs, [{ term: 2, firstIndex: 7 }]);
     sameEntries(await contentOf(reopened.log, 10), commands(7, 10, 2));
     await reopened.write({ floor: positionAt(10, 2) });
     await reopened.write({ ...hardStateWithTerm(3), entries: commands(11, 11, 3) });
     const third = await (await context.reopen()).openLog('a');
-    deepStrictEqual(third.recovered.runs, [{ term: 3, firstIndex: 11 }]);
+    sameData(third.recovered.runs, [{ term: 3, firstIndex: 11 }]);
     sameEntries(await contentOf(third, 11), commands(11, 11, 3));
   });
 
@@ -64,8 +65,8 @@ export function compactionCases(it: InPlace): void {
       await writer.write({ floor });
       await writer.write({ entries: commands(floor.index + 1, floor.index + 2, 3) });
       const log = await (await context.reopen()).openLog('a');
-      deepStrictEqual(log.recovered.floor, floor);
-      strictEqual(log.recovered.lastIndex, floor.index + 2);
+      sameData(log.recovered.floor, floor);
+      sameValue('`recovered.lastIndex`', log.recovered.lastIndex, floor.index + 2);
       sameEntries(await contentOf(log, floor.index + 2), commands(floor.index + 1, floor.index + 2, 3));
     });
   }
@@ -75,7 +76,7 @@ export function compactionCases(it: InPlace): void {
     await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 3, 1) });
     await writer.write({ floor: positionAt(3, 1) });
     const first = (await (await context.reopen()).openLog('a')).recovered;
-    deepStrictEqual([first.lastIndex, first.runs], [3, []]);
+    sameData([first.lastIndex, first.runs], [3, []]);
     const reopened = new Writer(await (await context.reopen()).openLog('a'));
     await reopened.write({ entries: commands(4, 4, 1) });
     sameEntries(await contentOf(await (await context.reopen()).openLog('a'), 4), commands(4, 4, 1));

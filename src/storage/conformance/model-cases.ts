@@ -1,5 +1,5 @@
-import { deepStrictEqual } from 'node:assert/strict';
 import type { Entry, Index, Term } from '../../raft/log/entry.ts';
+import { sameData } from './assertions.ts';
 import type { InPlace } from './case-context.ts';
 import { type Change, command, contentOf, sameEntries, Writer } from './requests.ts';
 
@@ -32,13 +32,13 @@ export function modelCases(it: InPlace): void {
 
 async function assertMatchesModel({ log }: Writer, model: Model): Promise<void> {
   const { recovered } = log;
-  deepStrictEqual(recovered.hardState.term, model.term);
-  deepStrictEqual([recovered.floor.index, recovered.lastIndex], [model.floor, model.lastIndex]);
+  sameData(recovered.hardState.term, model.term);
+  sameData([recovered.floor.index, recovered.lastIndex], [model.floor, model.lastIndex]);
   sameEntries(await contentOf(log, recovered.lastIndex), model.entries);
   const found = model.entries.map(
     ({ index }) => recovered.runs.findLast(({ firstIndex }) => firstIndex <= index)?.term,
   );
-  deepStrictEqual(
+  sameData(
     found,
     model.entries.map(({ term }) => term),
   );

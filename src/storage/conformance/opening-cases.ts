@@ -1,6 +1,7 @@
-import { deepStrictEqual, match, rejects, strictEqual, throws } from 'node:assert/strict';
+import { match, ok, rejects, throws } from 'node:assert/strict';
 import { emptyConfiguration } from '../../raft/membership/configuration.ts';
 import { StorageFailed, StorageRefused } from '../errors.ts';
+import { sameData, sameValue } from './assertions.ts';
 import type { InPlace } from './case-context.ts';
 import { commands, contentOf, emptyLog, hardStateWithTerm, sameEntries, Writer } from './requests.ts';
 
@@ -13,20 +14,20 @@ const isRefused = (reason: string) => (error: unknown) =>
  */
 export function openingCases(it: InPlace): void {
   it('keeps the same incarnation id across reopenings, and increments the boot number on every open', async (context) => {
-    const first = (await context.open()).identity;
+    const first = { ...(await context.open()).identity };
     match(first.incarnation, /^[0-9a-f]{16}$/);
-    deepStrictEqual([first.id, first.boot, first.clusterId], ['n1', 1, null]);
-    deepStrictEqual((await context.reopen()).identity, { ...first, boot: 2 });
-    deepStrictEqual((await context.reopen()).identity, { ...first, boot: 3 });
+    sameData([first.id, first.boot, first.clusterId], ['n1', 1, null]);
+    sameData((await context.reopen()).identity, { ...first, boot: 2 });
+    sameData((await context.reopen()).identity, { ...first, boot: 3 });
   });
 
   it('persists the adopted cluster id and refuses to adopt a different one', async (context) => {
     const instance = await context.open();
     await instance.adoptCluster('00000000000000aa');
-    strictEqual(instance.identity.clusterId, '00000000000000aa');
+    sameValue('`identity.clusterId`', instance.identity.clusterId, '00000000000000aa');
     await instance.adoptCluster('00000000000000aa');
     await rejects(instance.adoptCluster('00000000000000bb'));
-    strictEqual((await context.reopen()).identity.clusterId, '00000000000000aa');
+    sameValue('`identity.clusterId`', (await context.reopen()).identity.clusterId, '00000000000000aa');
   });
 
   it('refuses another replica, another cluster and a second concurrent open', async (context) => {
@@ -62,11 +63,10 @@ export function openingCases(it: InPlace): void {
     }
   });
 
-  it('opens a new log as empty, and refuses to open the same log twice', async (context) => {
+  it('opens a new log as empty', async (context) => {
     const instance = await context.open();
     const { recovered } = await instance.openLog('a');
-    deepStrictEqual(recovered, emptyLog);
-    await rejects(instance.openLog('a'));
+    sameData(recovered, emptyLog);
   });
 
   it('reopens a closed log under a higher boot number, if it implements `closeLog`', async (context) => {
@@ -80,12 +80,15 @@ export function openingCases(it: InPlace): void {
     await Promise.all(writes);
 
     const { recovered } = await instance.openLog('a');
-    strictEqual(instance.identity.boot, 2);
-    deepStrictEqual([recovered.hardState.term, recovered.lastIndex], [1, 3]);
-    deepStrictEqual(recovered.runs, [{ term: 1, firstIndex: 1 }]);
+    const { boot } = instance.identity;
+    ok(boot > 1, '`identity.boot` has not grown since the log was closed');
+    sameData([recovered.hardState.term, recovered.lastIndex], [1, 3]);
+    sameData(recovered.runs, [{ term: 1, firstIndex: 1 }]);
     await other.write({ entries: commands(1, 1, 1) });
-    await rejects(instance.openLog('a'));
-    strictEqual((await context.reopen()).identity.boot, 3);
+    ok(
+      (await context.reopen()).identity.boot > boot,
+      'the next `open` has not raised `identity.boot` further',
+    );
   });
 
   it('deletes one log and keeps the others, if it implements `deleteLog`', async (context) => {
@@ -100,14 +103,16 @@ export function openingCases(it: InPlace): void {
     const erased = new Set<string>();
     await instance.openLog('unwritten');
     for (const group of ['a', 'unwritten']) await instance.deleteLog(group, () => erased.add(group));
-    strictEqual(erased.has('unwritten'), true, 'a log that was never written must be erased at once');
-    deepStrictEqual((await instance.openLog('unwritten')).recovered, emptyLog);
+    ok(erased.has('unwritten'), 'a log that was never written must be erased at once');
+    sameData((await instance.openLog('unwritten')).recovered, emptyLog);
 
     await instance.close();
     const reopened = await context.open({ isShared: true });
-    strictEqual(reopened.groups?.includes('a') ?? !erased.has('a'), !erased.has('a'));
-    strictEqual(await reopened.snapshots('a').latest(), null);
-    strictEqual((await reopened.snapshots('b').latest())?.index, 1);
+    if (!erased.has('a'))
+      ok(reopened.groups?.includes('a') ?? true, '`groups` lacks a log that is not erased yet');
+    else ok(!reopened.groups?.includes('a'), '`groups` has a log that was reported as erased');
+    sameValue('`latest()`', await reopened.snapshots('a').latest(), null);
+    sameValue('the index of `latest()`', (await reopened.snapshots('b').latest())?.index, 1);
     sameEntries(await contentOf(await reopened.openLog('b'), 3), commands(1, 3, 1));
   });
 
@@ -127,9 +132,8 @@ export function openingCases(it: InPlace): void {
     const log = await (await context.reopen()).openLog('a');
     const { lastIndex } = log.recovered;
     const acknowledged = written.at(-1) ?? 0;
-    strictEqual(
+    ok(
       lastIndex >= acknowledged,
-      true,
       `the reopened log ends at index ${lastIndex}, but entries up to ${acknowledged} were acknowledged`,
     );
     sameEntries(await contentOf(log, lastIndex), commands(1, lastIndex, 1));

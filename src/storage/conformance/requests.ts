@@ -1,7 +1,7 @@
-import { deepStrictEqual } from 'node:assert/strict';
 import type { Entry, Index, Term } from '../../raft/log/entry.ts';
 import type { Configuration } from '../../raft/membership/configuration.ts';
 import type { LogStorage, RecoveredLog, SnapshotMeta, SnapshotStorage, WriteRequest } from '../contract.ts';
+import { sameData } from './assertions.ts';
 import type { Place } from './case-context.ts';
 
 /** A sample cluster configuration for the compaction points and snapshots that the cases write. */
@@ -72,7 +72,7 @@ export function sameEntries(found: readonly Entry[], expected: readonly Entry[])
     entry.kind === 'command' || entry.kind === 'session'
       ? { ...entry, payload: Buffer.from(entry.payload).toString('hex') }
       : entry;
-  deepStrictEqual(found.map(plain), expected.map(plain));
+  sameData(found.map(plain), expected.map(plain));
 }
 
 /** The state that a log reports when nothing has been written to it. */

@@ -1,6 +1,7 @@
-import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict';
+import { ok, rejects } from 'node:assert/strict';
 import type { SnapshotMeta } from '../contract.ts';
 import { SnapshotMismatch, StorageFailed } from '../errors.ts';
+import { sameData, sameValue } from './assertions.ts';
 import type { InPlace } from './case-context.ts';
 import { bytesOf, commands, configuration, hardStateWithTerm, openGroup, positionAt } from './requests.ts';
 
@@ -9,16 +10,20 @@ export function snapshotCases(it: InPlace): void {
   it('reads back byte ranges of a snapshot, before and after reopening', async (context) => {
     const content = Buffer.from(Array.from({ length: 5000 }, (_, i) => i % 251));
     const snapshots = (await context.open()).snapshots('a');
-    strictEqual(await snapshots.latest(), null);
+    sameValue('`latest()`', await snapshots.latest(), null);
     const at = positionAt(7, 2);
     const meta = await snapshots.write(at, [content.subarray(0, 1), content.subarray(1)]);
-    deepStrictEqual([meta.index, meta.term, meta.size], [7, 2, 5000]);
-    deepStrictEqual(meta.configuration, configuration);
+    sameData([meta.index, meta.term, meta.size], [7, 2, 5000]);
+    sameData(meta.configuration, configuration);
     for (const open of [async () => snapshots, async () => (await context.reopen()).snapshots('a')]) {
       const found = await open();
-      deepStrictEqual(await found.latest(), meta);
-      strictEqual((await bytesOf(found, meta)).equals(content), true);
-      strictEqual(Buffer.from(await found.read(meta, { offset: 250, length: 3 })).toString('hex'), 'fa0001');
+      sameData(await found.latest(), meta);
+      ok((await bytesOf(found, meta)).equals(content), 'the content of the snapshot has changed');
+      sameValue(
+        'the content of the snapshot',
+        Buffer.from(await found.read(meta, { offset: 250, length: 3 })).toString('hex'),
+        'fa0001',
+      );
     }
   });
 
@@ -29,9 +34,9 @@ export function snapshotCases(it: InPlace): void {
     const newest = await a.write(positionAt(10, 3), [Buffer.from('new')]);
     const other = await b.write(positionAt(2), []);
     const reopened = await context.reopen();
-    deepStrictEqual(await reopened.snapshots('a').latest(), newest);
-    deepStrictEqual(await reopened.snapshots('b').latest(), other);
-    strictEqual(other.size, 0);
+    sameData(await reopened.snapshots('a').latest(), newest);
+    sameData(await reopened.snapshots('b').latest(), other);
+    sameValue('the `size` of an empty snapshot', other.size, 0);
   });
 
   it('keeps the previous snapshot when writing the next one fails', async (context) => {
@@ -39,11 +44,11 @@ export function snapshotCases(it: InPlace): void {
     const meta = await snapshots.write(positionAt(1), [Buffer.from('whole')]);
     const broken = snapshots.write(positionAt(2), interrupted());
     await rejects(broken, /the state machine went away/);
-    deepStrictEqual(await snapshots.latest(), meta);
+    sameData(await snapshots.latest(), meta);
     const reopened = (await context.reopen()).snapshots('a');
-    deepStrictEqual(await reopened.latest(), meta);
+    sameData(await reopened.latest(), meta);
     const next = await reopened.write(positionAt(2), [Buffer.from('next')]);
-    strictEqual((await bytesOf(reopened, next)).toString(), 'next');
+    sameValue('the content of the snapshot', (await bytesOf(reopened, next)).toString(), 'next');
   });
 
   it('keeps the newest snapshot when several are written concurrently or out of order', async (context) => {
@@ -56,8 +61,9 @@ export function snapshotCases(it: InPlace): void {
     for (const open of [async () => snapshots, async () => (await context.reopen()).snapshots('a')]) {
       const found = await open();
       const latest = await found.latest();
-      deepStrictEqual(latest, newest);
-      if (latest !== null) strictEqual((await bytesOf(found, latest)).toString(), 'state at 5');
+      sameData(latest, newest);
+      if (latest !== null)
+        sameValue('the content of the snapshot', (await bytesOf(found, latest)).toString(), 'state at 5');
     }
   });
 
@@ -66,7 +72,7 @@ export function snapshotCases(it: InPlace): void {
     const meta = await snapshots.write(positionAt(1), [Buffer.from('state')]);
     const text = async (offset: number, length: number): Promise<string> =>
       Buffer.from(await snapshots.read(meta, { offset, length })).toString();
-    deepStrictEqual([await text(3, 100), await text(5, 1), await text(9, 9)], ['te', '', '']);
+    sameData([await text(3, 100), await text(5, 1), await text(9, 9)], ['te', '', '']);
     for (const [offset, length] of [
       [-1, 2],
       [0, -1],
@@ -77,7 +83,7 @@ export function snapshotCases(it: InPlace): void {
     }
     const unknown = { ...meta, index: 2, digest: '0'.repeat(64) };
     await rejects(snapshots.read(unknown, { offset: 0, length: 1 }), SnapshotMismatch);
-    strictEqual((await bytesOf(snapshots, meta)).toString(), 'state');
+    sameValue('the content of the snapshot', (await bytesOf(snapshots, meta)).toString(), 'state');
   });
 
   it('keeps a snapshot when the log is compacted up to it, and rejects snapshot writes once closed', async (context) => {
@@ -87,7 +93,7 @@ export function snapshotCases(it: InPlace): void {
     await snapshots.write(positionAt(2), [stateBytes]);
     const meta = await snapshots.write(positionAt(4), [stateBytes]);
     await writer.write({ floor: positionAt(4) });
-    deepStrictEqual(await snapshots.latest(), meta);
+    sameData(await snapshots.latest(), meta);
     const { promise: latch, resolve: openLatch } = Promise.withResolvers<void>();
     const pendingWrite = snapshots.write(positionAt(6), halves(latch));
     const failed = rejects(pendingWrite, StorageFailed);
@@ -97,8 +103,8 @@ export function snapshotCases(it: InPlace): void {
     await rejects(snapshots.write(positionAt(5), [stateBytes]), StorageFailed);
     await rejects(snapshots.latest(), StorageFailed);
     const reopened = (await context.reopen()).snapshots('a');
-    deepStrictEqual(await reopened.latest(), meta);
-    strictEqual((await bytesOf(reopened, meta)).toString(), 'state');
+    sameData(await reopened.latest(), meta);
+    sameValue('the content of the snapshot', (await bytesOf(reopened, meta)).toString(), 'state');
   });
 
   it('keeps a snapshot pinned with `hold` through newer snapshots and compactions until it is released', async (context) => {
@@ -115,13 +121,13 @@ export function snapshotCases(it: InPlace): void {
     // The storage retains the most recently read snapshot, which here is `middle`. Reading `held` must not
     // displace it, because `held` is pinned with `hold` and so is retained anyway.
     await bytesOf(snapshots, held);
-    strictEqual((await bytesOf(snapshots, middle)).toString(), 'state at 4');
+    sameValue('the content of the snapshot', (await bytesOf(snapshots, middle)).toString(), 'state at 4');
     await floorAt(6);
     release();
     release();
     await writeSnapshot(7);
     await floorAt(7);
-    strictEqual((await bytesOf(snapshots, held)).toString(), 'state at 2');
+    sameValue('the content of the snapshot', (await bytesOf(snapshots, held)).toString(), 'state at 2');
     releaseToo();
     await writeSnapshot(8);
     await floorAt(8);
@@ -132,7 +138,7 @@ export function snapshotCases(it: InPlace): void {
     await instance.close();
     releaseLast();
     const reopened = (await context.reopen()).snapshots('a');
-    deepStrictEqual(await reopened.latest(), latest);
+    sameData(await reopened.latest(), latest);
   });
 }
 

@@ -1,8 +1,9 @@
-import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict';
+import { ok, rejects } from 'node:assert/strict';
 import { types } from 'node:util';
 import { sha256Of } from '../../platform/bytes/digest.ts';
 import type { SnapshotMeta } from '../contract.ts';
 import { SnapshotMismatch } from '../errors.ts';
+import { sameData, sameValue } from './assertions.ts';
 import type { InPlace } from './case-context.ts';
 import { bytesOf, commands, hardStateWithTerm, openGroup, positionAt, Writer } from './requests.ts';
 
@@ -19,8 +20,8 @@ export function transferCases(it: InPlace): void {
     const snapshots = (await context.open()).snapshots('a');
     const expected = contentOfText('the state');
     const meta = await snapshots.write(positionAt(3), [Buffer.from('the '), Buffer.from('state')], expected);
-    deepStrictEqual(meta, { ...positionAt(3), ...expected });
-    deepStrictEqual(await (await context.reopen()).snapshots('a').latest(), meta);
+    sameData(meta, { ...positionAt(3), ...expected });
+    sameData(await (await context.reopen()).snapshots('a').latest(), meta);
   });
 
   for (const [what, text, expected] of [
@@ -37,11 +38,11 @@ export function transferCases(it: InPlace): void {
       await rejects(snapshots.write(positionAt(3), chunks, expected), SnapshotMismatch);
       // Content that fails the size or digest check must also not replace a good snapshot at the same index.
       await rejects(snapshots.write(positionAt(2), chunks, expected), SnapshotMismatch);
-      deepStrictEqual(await snapshots.latest(), before);
+      sameData(await snapshots.latest(), before);
       await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 2, 1) });
       const reopened = (await context.reopen()).snapshots('a');
-      deepStrictEqual(await reopened.latest(), before);
-      strictEqual((await bytesOf(reopened, before)).toString(), 'before');
+      sameData(await reopened.latest(), before);
+      sameValue('the content of the snapshot', (await bytesOf(reopened, before)).toString(), 'before');
     });
   }
 
@@ -63,7 +64,7 @@ export function transferCases(it: InPlace): void {
       snapshots.write(positionAt(3), endless(), { ...contentOfText('x'), size: 95 }),
       SnapshotMismatch,
     );
-    deepStrictEqual([chunksPulled, ended], [10, true]);
+    sameData([chunksPulled, ended], [10, true]);
   });
 
   it('still accepts log writes and snapshots after a source of snapshot chunks throws', async (context) => {
@@ -78,11 +79,11 @@ export function transferCases(it: InPlace): void {
         snapshots.write(positionAt(3), broken(), contentOfText('half a state')),
         (e) => e === abandoned,
       );
-      strictEqual(await snapshots.latest(), null);
+      sameValue('`latest()`', await snapshots.latest(), null);
     }
     await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 2, 1) });
     const meta = await snapshots.write(positionAt(3), [Buffer.from('state')]);
-    deepStrictEqual(await snapshots.latest(), meta);
+    sameData(await snapshots.latest(), meta);
   });
 
   it('keeps the oldest snapshot at or above the durable compaction point readable', async (context) => {
@@ -90,16 +91,24 @@ export function transferCases(it: InPlace): void {
     await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 20, 1) });
     const older = await snapshots.write(positionAt(10), [Buffer.from('older')]);
     const newer = await snapshots.write(positionAt(20), [Buffer.from('newer')]);
-    strictEqual((await bytesOf(snapshots, older)).toString(), 'older');
+    sameValue('the content of the snapshot', (await bytesOf(snapshots, older)).toString(), 'older');
     await writer.write({ floor: positionAt(10) });
-    strictEqual((await bytesOf(snapshots, older)).toString(), 'older');
+    sameValue('the content of the snapshot', (await bytesOf(snapshots, older)).toString(), 'older');
     const reopened = await context.reopen();
-    deepStrictEqual(await reopened.snapshots('a').latest(), newer);
-    strictEqual((await bytesOf(reopened.snapshots('a'), older)).toString(), 'older');
+    sameData(await reopened.snapshots('a').latest(), newer);
+    sameValue(
+      'the content of the snapshot',
+      (await bytesOf(reopened.snapshots('a'), older)).toString(),
+      'older',
+    );
 
     await new Writer(await reopened.openLog('a')).write({ floor: positionAt(11) });
     await eventually(() => rejects(bytesOf(reopened.snapshots('a'), older), SnapshotMismatch));
-    strictEqual((await bytesOf(reopened.snapshots('a'), newer)).toString(), 'newer');
+    sameValue(
+      'the content of the snapshot',
+      (await bytesOf(reopened.snapshots('a'), newer)).toString(),
+      'newer',
+    );
     // Check that the storage still accepts writes: a read that rejects with SnapshotMismatch must not make it
     // unusable.
     await reopened.snapshots('a').write(positionAt(21), [Buffer.from('newest')]);
@@ -114,7 +123,8 @@ export function transferCases(it: InPlace): void {
       for (const meta of written) {
         const found = await bytesOf(snapshots, meta).catch((error: unknown) => error);
         if (types.isUint8Array(found)) indexes.push(meta.index);
-        else strictEqual(found instanceof SnapshotMismatch, true);
+        else
+          ok(found instanceof SnapshotMismatch, `the read of a deleted snapshot has rejected with ${found}`);
       }
       return indexes;
     };
@@ -124,18 +134,22 @@ export function transferCases(it: InPlace): void {
       return meta;
     };
     for (const index of [2, 4, 6, 8]) await write(index);
-    deepStrictEqual(await kept(), [2, 8]);
+    sameData(await kept(), [2, 8]);
     const transferred = await write(10);
     await snapshots.read(transferred, { offset: 0, length: 5 });
     for (const index of [12, 14, 16]) {
       await write(index);
-      strictEqual((await bytesOf(snapshots, transferred)).toString(), 'state at 10');
+      sameValue(
+        'the content of the snapshot',
+        (await bytesOf(snapshots, transferred)).toString(),
+        'state at 10',
+      );
     }
     await writer.write({ floor: positionAt(3) });
-    await eventually(async () => deepStrictEqual(await kept(), [10, 16]));
+    await eventually(async () => sameData(await kept(), [10, 16]));
     await writer.write({ floor: positionAt(11) });
-    await eventually(async () => deepStrictEqual(await kept(), [16]));
-    deepStrictEqual((await (await context.reopen()).snapshots('a').latest())?.index, 16);
+    await eventually(async () => sameData(await kept(), [16]));
+    sameData((await (await context.reopen()).snapshots('a').latest())?.index, 16);
   });
 
   it('rejects reads of a snapshot that was replaced by another with the same index and term', async (context) => {
@@ -147,10 +161,10 @@ export function transferCases(it: InPlace): void {
       contentOfText('received'),
     );
     await rejects(snapshots.read(local, { offset: 0, length: 3 }), SnapshotMismatch);
-    strictEqual((await bytesOf(snapshots, received)).toString(), 'received');
+    sameValue('the content of the snapshot', (await bytesOf(snapshots, received)).toString(), 'received');
     const reopened = (await context.reopen()).snapshots('a');
     await rejects(reopened.read(local, { offset: 0, length: 3 }), SnapshotMismatch);
-    deepStrictEqual(await reopened.latest(), received);
+    sameData(await reopened.latest(), received);
   });
 
   for (const [what, index, term] of [
@@ -158,23 +172,23 @@ export function transferCases(it: InPlace): void {
     ['has a different term than the entry at its index', 2, 2],
     ['lies at the end of the log', 3, 1],
   ] as const) {
-    it(`after reopening, returns a snapshot that ${what}, and can compact up to it`, async (context) => {
+    it(`recovers a snapshot that ${what}, and can compact up to it`, async (context) => {
       const instance = await context.open();
       const writer = new Writer(await instance.openLog('a'));
       await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 3, 1) });
       const meta = await instance.snapshots('a').write(positionAt(index, term), [Buffer.from('state')]);
 
       const reopened = await context.reopen();
-      deepStrictEqual(await reopened.snapshots('a').latest(), meta);
+      sameData(await reopened.snapshots('a').latest(), meta);
       const next = new Writer(await reopened.openLog('a'));
-      strictEqual(next.log.recovered.lastIndex, 3);
+      sameValue('`recovered.lastIndex`', next.log.recovered.lastIndex, 3);
       // The write includes a hard state, because the snapshot's term may be higher than the durable term.
       await next.write({ ...hardStateWithTerm(2), floor: positionAt(index, term) });
       await next.write({ entries: commands(index + 1, index + 1, 2) });
       const third = await context.reopen();
-      deepStrictEqual(await third.snapshots('a').latest(), meta);
+      sameData(await third.snapshots('a').latest(), meta);
       const { recovered } = await third.openLog('a');
-      deepStrictEqual([recovered.floor.index, recovered.lastIndex], [index, index + 1]);
+      sameData([recovered.floor.index, recovered.lastIndex], [index, index + 1]);
     });
   }
 }

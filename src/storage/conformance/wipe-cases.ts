@@ -1,6 +1,7 @@
-import { deepStrictEqual, match, notStrictEqual, rejects, strictEqual } from 'node:assert/strict';
+import { match, notStrictEqual, rejects } from 'node:assert/strict';
 import type { StorageIdentity } from '../contract.ts';
 import { StorageRefused } from '../errors.ts';
+import { sameData, sameValue } from './assertions.ts';
 import type { InPlace, Place } from './case-context.ts';
 import {
   bytesOf,
@@ -36,7 +37,7 @@ export function wipeCases(it: InPlace): void {
   it('lists every group that has data, if it implements `groups`', async (context) => {
     await fill(context);
     const listed = (await context.reopen()).groups;
-    if (listed !== undefined) deepStrictEqual(listed.toSorted(), groups.toSorted());
+    if (listed !== undefined) sameData(listed.toSorted(), groups.toSorted());
   });
 
   it('is wiped and gets a new incarnation when `forget` names its incarnation', async (context) => {
@@ -45,11 +46,11 @@ export function wipeCases(it: InPlace): void {
     const { identity } = instance;
     match(identity.incarnation, /^[0-9a-f]{16}$/);
     notStrictEqual(identity.incarnation, old.incarnation);
-    deepStrictEqual([identity.id, identity.boot, identity.clusterId], ['n1', 1, null]);
+    sameData([identity.id, identity.boot, identity.clusterId], ['n1', 1, null]);
     for (const group of groups) {
       const writer = new Writer(await instance.openLog(group));
-      deepStrictEqual(writer.log.recovered, emptyLog);
-      strictEqual(await instance.snapshots(group).latest(), null);
+      sameData(writer.log.recovered, emptyLog);
+      sameValue('`latest()`', await instance.snapshots(group).latest(), null);
       await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 2, 1) });
       await instance.snapshots(group).write(positionAt(1), [Buffer.from('new')]);
     }
@@ -57,30 +58,34 @@ export function wipeCases(it: InPlace): void {
 
     // `forget` wipes a storage only if it has the given id (incarnation), so the old id must now do nothing.
     const reopened = await context.reopen({ forget: old.incarnation });
-    deepStrictEqual(reopened.identity, { ...identity, boot: 2, clusterId: '00000000000000bb' });
+    sameData(reopened.identity, { ...identity, boot: 2, clusterId: '00000000000000bb' });
     for (const group of groups) {
       const log = await reopened.openLog(group);
       sameEntries(await contentOf(log, log.recovered.lastIndex), commands(1, 2, 1));
       const meta = await reopened.snapshots(group).latest();
-      strictEqual(meta === null ? '' : (await bytesOf(reopened.snapshots(group), meta)).toString(), 'new');
+      sameValue(
+        'the content of the snapshot',
+        meta === null ? '' : (await bytesOf(reopened.snapshots(group), meta)).toString(),
+        'new',
+      );
     }
   });
 
   it('keeps its data when `forget` names a different incarnation', async (context) => {
     const old = await fill(context);
     const instance = await context.reopen({ forget: '0000000000000000' });
-    deepStrictEqual(instance.identity, { ...old, boot: 2 });
+    sameData(instance.identity, { ...old, boot: 2 });
     const log = await instance.openLog('a');
     sameEntries(await contentOf(log, log.recovered.lastIndex), commands(4, 6, 2));
   });
 
   it('accepts `forget` before it exists and before it holds any data', async (context) => {
     const first = (await context.open({ forget: '0000000000000000' })).identity;
-    deepStrictEqual([first.boot, first.clusterId], [1, null]);
+    sameData([first.boot, first.clusterId], [1, null]);
     const second = (await context.reopen({ forget: first.incarnation })).identity;
     notStrictEqual(second.incarnation, first.incarnation);
-    deepStrictEqual([second.boot, second.clusterId], [1, null]);
-    deepStrictEqual((await context.reopen()).identity, { ...second, boot: 2 });
+    sameData([second.boot, second.clusterId], [1, null]);
+    sameData((await context.reopen()).identity, { ...second, boot: 2 });
   });
 
   it('refuses to open for another replica or cluster, and is not wiped by their `forget`', async (context) => {
@@ -90,6 +95,6 @@ export function wipeCases(it: InPlace): void {
     const isRefused = (error: unknown): boolean => error instanceof StorageRefused;
     await rejects(context.storage().open({ id: 'n2', forget }), isRefused);
     await rejects(context.storage().open({ id: 'n1', forget, clusterId: '00000000000000bb' }), isRefused);
-    deepStrictEqual((await context.open()).identity, { ...old, boot: 3 });
+    sameData((await context.open()).identity, { ...old, boot: 3 });
   });
 }

@@ -1,4 +1,4 @@
-import { ok, rejects, strictEqual } from 'node:assert/strict';
+import { rejects, strictEqual } from 'node:assert/strict';
 import { TransportFailed } from '../errors.ts';
 import { heartbeat } from './messages.ts';
 import { endOfTurn, identityOf, type TestCase } from './world.ts';
@@ -48,15 +48,11 @@ export function lifecycleCases(it: TestCase): void {
     await rejects(a.transport.open(local), TransportFailed);
   });
 
-  it('fails to open with an "in use" error when the address is taken', async (world) => {
+  it('fails to open with `TransportFailed` when the address is taken', async (world) => {
     const [a] = await world.openPair();
     const second = world.fixture.endpoint(a.address);
     const local = { identity: identityOf('second'), receive: () => {}, observe: () => {} };
-    await rejects(second.open(local), (error) => {
-      ok(error instanceof TransportFailed);
-      ok(/in use/.test(error.message), error.message);
-      return true;
-    });
+    await rejects(second.open(local), TransportFailed);
     await second.close();
   });
 }

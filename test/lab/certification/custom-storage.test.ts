@@ -1,3 +1,4 @@
+import { memoryStorage } from 'kontiki/storage';
 import { describe, expect, it } from 'vitest';
 import { certify, formatCertification, type StorageFactory } from '../../../lab/index.ts';
 import { StorageRefused } from '../../../src/storage/index.ts';
@@ -62,5 +63,13 @@ describe('certification of a third-party storage', () => {
       return { open: (request) => storage.open(request).then(() => new Promise(() => {})) };
     });
     expect(failure).toMatchObject({ workload: 'open', found: expect.stringContaining('does not respond') });
+  });
+});
+
+it('a storage that does not use the simulated disk fails at once, and learns why', async () => {
+  const storage = memoryStorage();
+  expect(await certify(() => storage)).toMatchObject({
+    workloads: 1,
+    failure: { found: 'the storage does not use the simulated disk, so it cannot be certified' },
   });
 });
