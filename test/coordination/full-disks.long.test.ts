@@ -181,6 +181,19 @@ describe('disks that another program fills to the last byte', () => {
     expect(transfers).toEqual([]);
   });
 
+  // A follower repeats its report for the rest of the term, so one from before its measurement can arrive after the leader's own.
+  it('move no leader if they fill together again and again', async () => {
+    const { cluster, transfers, writeUntilRefused } = await preallocating();
+    for (let round = 0; round < 12; round += 1) {
+      const undos = cluster.ids.map((id) => cluster.world.machine(id).device.fill(0));
+      await writeUntilRefused();
+      await cluster.sleep(1500);
+      expect(transfers).toEqual([]);
+      for (const undo of undos) undo();
+      await cluster.sleep(2500 + 450 * round);
+    }
+  });
+
   it('make a leader hand over at once if only its own is full', async () => {
     const { cluster, leader, transfers, writeUntilRefused } = await preallocating();
     cluster.world.machine(leader.id).device.fill(0);

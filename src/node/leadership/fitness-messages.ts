@@ -27,26 +27,26 @@ export function parseTerm(body: Uint8Array): Term | null {
 /**
  * A report is the term, and then one byte for each field. A later release may append more.
  *
- * @param asksForSpace - Asks the receiver to measure its disk before it answers.
+ * @param isAboutSpace - From a leader, it asks the receiver to measure its disk before it answers. That answer has it too, except in 0.13.0.
  */
 export function encodeReport(
   term: Term,
   { grade, priority, isBusy, reachesQuorum }: FitnessReport,
-  asksForSpace = false,
+  isAboutSpace = false,
 ): Uint8Array {
-  const fields = [grade, priority, Number(isBusy), Number(reachesQuorum), ...(asksForSpace ? [1] : [])];
+  const fields = [grade, priority, Number(isBusy), Number(reachesQuorum), ...(isAboutSpace ? [1] : [])];
   return Uint8Array.of(...encodeTerm(term), ...fields);
 }
 
 /** Returns null if the body is malformed. */
 export function parseReport(
   body: Uint8Array,
-): { readonly term: Term; readonly report: FitnessReport; readonly asksForSpace: boolean } | null {
+): { readonly term: Term; readonly report: FitnessReport; readonly isAboutSpace: boolean } | null {
   const term = parseTerm(body);
-  const [code, priority = 0, isBusy, reachesQuorum, asksForSpace] = body.subarray(8);
+  const [code, priority = 0, isBusy, reachesQuorum, isAboutSpace] = body.subarray(8);
   const grade = Object.values(Grade).find((one) => one === code);
   if (term === null || grade === undefined || priority > FULLY_FIT.priority || reachesQuorum === undefined)
     return null;
   const report = { grade, priority, isBusy: isBusy === 1, reachesQuorum: reachesQuorum === 1 };
-  return { term, report, asksForSpace: asksForSpace === 1 };
+  return { term, report, isAboutSpace: isAboutSpace === 1 };
 }

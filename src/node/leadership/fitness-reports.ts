@@ -49,7 +49,8 @@ interface FitnessParts {
  * `electionTimeoutMinMs`. Nothing here sets a timer, so a quiescent group stays quiescent.
  *
  * A storage measures its disk only when it writes, and a leader with a nearly full disk sends no more entries. Such a leader
- * therefore asks its followers to measure theirs before they answer (raft/election/stalled-leader.ts).
+ * therefore asks its followers to measure theirs before they answer (raft/election/stalled-leader.ts). It believes only such an
+ * answer that a follower is able to lead, because any other report may have been sent before that follower's disk filled.
  */
 export class FitnessReports implements BootService {
   readonly #state: RaftState;
@@ -82,12 +83,9 @@ export class FitnessReports implements BootService {
     negotiation.handle(REPORT_TOPIC, (from, body) => {
       const parsed = parseReport(body);
       if (parsed === null || parsed.term !== state.hardState.term) return;
-      if (state.role === 'leader')
-        input((now, core) =>
-          core.fitnessReported(now, from, parsed.term, parsed.report, this.#backlog.mustStay),
-        );
+      if (state.role === 'leader') this.#onReport(from, parsed.report, parsed.isAboutSpace);
       else if (state.leader !== null && sameMember(state.leader, from)) {
-        if (parsed.asksForSpace) void this.#answerAfterMeasuring(from, parsed.report);
+        if (parsed.isAboutSpace) void this.#answerAfterMeasuring(from, parsed.report);
         else this.#answer(from, parsed.report);
       }
     });
@@ -118,6 +116,12 @@ export class FitnessReports implements BootService {
 
   stop(): void {
     this.#isStopped = true;
+  }
+
+  #onReport(from: ReplicaId, report: FitnessReport, hasMeasured: boolean): void {
+    if (this.#asksForSpace && !hasMeasured && report.grade !== Grade.unable) return;
+    const { term } = this.#state.hardState;
+    this.#parts.input((now, core) => core.fitnessReported(now, from, term, report, this.#backlog.mustStay));
   }
 
   #announceHeir(): void {
@@ -175,16 +179,16 @@ export class FitnessReports implements BootService {
     this.#isMeasuring = true;
     await this.#parts.files?.measureSpace();
     this.#isMeasuring = false;
-    if (!this.#isStopped && this.#state.hardState.term === term) this.#answer(leader, ofLeader);
+    if (!this.#isStopped && this.#state.hardState.term === term) this.#answer(leader, ofLeader, true);
   }
 
-  #answer(leader: ReplicaId, ofLeader: FitnessReport): void {
+  #answer(leader: ReplicaId, ofLeader: FitnessReport, hasMeasured = false): void {
     const { fitness, hardState } = this.#state;
     // An heir that asks, although it claims to be fully fit, has missed the announcement.
     if (fitness.heir?.term === hardState.term && compareFitness(ofLeader, FULLY_FIT) === 0)
       this.#announceHeir();
     if (ofLeader.grade === Grade.handicapped) this.#backlog.onLeaderHandicapped(ofLeader, this.#isBusy);
-    this.#send(leader);
+    this.#send(leader, hasMeasured);
     this.#lastAnswer = { at: this.#clock.now(), busyMs: this.#parts.gate.pace.busyMs };
     if (compareFitness(fitnessOf(this.#state), ofLeader) > 0) this.#probe.probe();
   }
@@ -196,10 +200,10 @@ export class FitnessReports implements BootService {
     return this.#parts.gate.pace.busyMs - busyMs > BUSY_SHARE * (this.#clock.now() - at);
   }
 
-  #send(to: MemberId): void {
+  #send(to: MemberId, isAboutSpace = this.#asksForSpace): void {
     const state = this.#state;
     const report = { ...fitnessOf(state), isBusy: this.#isBusy, reachesQuorum: this.#probe.reachesQuorum };
-    const body = encodeReport(state.hardState.term, report, this.#asksForSpace);
+    const body = encodeReport(state.hardState.term, report, isAboutSpace);
     this.#parts.negotiation.send(to, REPORT_TOPIC, body);
   }
 }

@@ -222,13 +222,13 @@ describe('reports of fitness', () => {
     const report = { grade: 1, priority: 80, isBusy: false, reachesQuorum: true } as const;
     const body = Buffer.from('401c00000000000001500001', 'hex');
     expect(Buffer.from(encodeReport(7, report))).toEqual(body);
-    expect(parseReport(body)).toEqual({ term: 7, report, asksForSpace: false });
+    expect(parseReport(body)).toEqual({ term: 7, report, isAboutSpace: false });
     const asking = Buffer.concat([body, Buffer.of(1)]);
     expect(Buffer.from(encodeReport(7, report, true))).toEqual(asking);
     expect(parseReport(Buffer.concat([asking, Buffer.of(9)]))).toEqual({
       term: 7,
       report,
-      asksForSpace: true,
+      isAboutSpace: true,
     });
   });
 
