@@ -72,6 +72,9 @@ void async function otherCallers(host: RaftHost): Promise<void> {
   const hosted = await host.open('hotel', { stateMachine: hotel.create(), join: { seeds: [] } });
   const service = await start({ thread: 'main', module: { machine: hotel } });
   const client = hotel.bind(connect('localhost:7001'));
+  expectTypeOf([hosted].map(hotel.bind)).items.toHaveProperty('hold');
+  // @ts-expect-error A number alone is no option.
+  hotel.bind(hosted, 7);
   expectTypeOf(await hotel.bind(hosted).hold(stay, { forward: true })).toEqualTypeOf<Booking>();
   expectTypeOf(await hotel.bind(service.machine()).hold(stay, { timeoutMs: 1 })).toEqualTypeOf<Booking>();
   expectTypeOf(
