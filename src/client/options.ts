@@ -4,8 +4,10 @@ import { InvalidOptions } from '../common/errors.ts';
 import { aCodec, anId, aPositiveInteger, validateMembers, validateMethods } from '../common/option-checks.ts';
 import { type ReadConsistency, validateConsistencyName } from '../common/requests/read-options.ts';
 import type { Clock } from '../platform/clock.ts';
+import type { Heap } from '../platform/heap.ts';
 import type { Random } from '../platform/random.ts';
 import { nodeClock } from '../platform/system/node-clock.ts';
+import { heapOf } from '../platform/system/node-heap.ts';
 import { nodeRandom } from '../platform/system/node-random.ts';
 import type { GroupId } from '../raft/identity.ts';
 import type { BootstrapMember } from '../raft/message.ts';
@@ -121,6 +123,8 @@ export interface ClientSettings<Command, Result, Query, Answer> {
   readonly reconnectToMs: number;
   readonly clock: Clock;
   readonly random: Random;
+  /** Null in a simulation that has no heap. */
+  readonly heap: Heap | null;
   readonly dial: Dial;
 }
 
@@ -161,6 +165,7 @@ export function clientSettings<Command, Result, Query, Answer>(
     reconnectToMs: options.reconnect?.toMs ?? 2000,
     clock,
     random: platform?.random ?? nodeRandom(),
+    heap: heapOf(platform),
     dial: platform?.dial ?? (secret === undefined ? tcpDial({ ...timing, tls }) : secretDial(secret, timing)),
   };
 }
