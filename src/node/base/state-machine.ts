@@ -75,7 +75,10 @@ export interface StateMachineHooks extends TimedHooks<TimedMeta> {
   tryMigrate?(migration: Migration): void | Promise<void>;
   /** Asks for `meta.stamp`. See docs/reference/state-machines.md#stamps. */
   readonly stamps?: StampHooks;
-  /** Describes what must be equal on all replicas, such as a database engine's version. `kontiki status` compares it. */
+  /**
+   * Describes what must be equal on all replicas, such as a database engine's version. `kontiki status` compares it. While it
+   * differs, replicas with a `digest()` compare their states after writes.
+   */
   environment?(): string;
   /** If true, `query` receives a `QueryContext` as its second argument. Default: false. */
   readonly querySignal?: boolean;

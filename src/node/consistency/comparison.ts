@@ -11,11 +11,14 @@ export interface Report {
   readonly evidence: EvidenceSummary;
   readonly disputes: readonly Dispute[];
   readonly verifiedIndex: Index;
+  /** The result of the state machine's `environment()` hook. A member of 0.13.0 omits it. */
+  readonly environment?: string | undefined;
 }
 
 /** A copy of a peer's evidence, and how far it has been compared with this replica's current run. */
 export interface PeerView {
   readonly evidence: Evidence;
+  environment?: Report['environment'];
   comparedThrough: Index;
   /** The last index at which the fingerprints were compared, and whether they were equal there. */
   lastState: { readonly index: Index; readonly isSame: boolean };
@@ -52,13 +55,16 @@ export class Comparison {
     return { evidence: this.own.summary(), disputes: this.disputes.all, verifiedIndex: this.#verifiedIndex };
   }
 
-  receive(from: MemberId, { evidence, disputes, verifiedIndex }: Report): void {
+  receive(from: MemberId, { evidence, disputes, verifiedIndex, environment }: Report): void {
     let view = this.#views.get(keyOf(from));
     if (view === undefined || evidence.run > view.evidence.run) {
       view = this.#newView(new Evidence(evidence), view);
       this.#views.set(keyOf(from), view);
     }
-    if (evidence.run === view.evidence.run) view.evidence.absorb(evidence);
+    if (evidence.run === view.evidence.run) {
+      view.evidence.absorb(evidence);
+      view.environment = environment;
+    }
     for (const dispute of disputes) this.disputes.merge(dispute);
     this.#verifiedIndex = Math.max(this.#verifiedIndex, verifiedIndex);
   }
@@ -118,7 +124,7 @@ export class Comparison {
   #newView(evidence: Evidence, last: PeerView | undefined): PeerView {
     const comparesBytes = this.own.kind === 'snapshot' && evidence.kind === 'snapshot';
     const isSame = !comparesBytes || (last?.lastState.isSame ?? true);
-    return { evidence, comparedThrough: 0, lastState: { index: 0, isSame } };
+    return { evidence, environment: last?.environment, comparedThrough: 0, lastState: { index: 0, isSame } };
   }
 
   #diverged(dispute: Dispute, self: MemberId, configuration: Configuration): Finding {

@@ -11,6 +11,7 @@ import type { Observer } from '../base/observation.ts';
 import type { BootService } from '../base/service.ts';
 import { Checks } from './checks.ts';
 import { withOtherBytes } from './comparison.ts';
+import { EnvironmentChecks } from './environment-checks.ts';
 import type { AnyStateMachine, FingerprinterParts } from './fingerprinter.ts';
 import { type ConsistencyMessage, parseMessage, TOPIC } from './messages.ts';
 import { Monitor } from './monitor.ts';
@@ -53,6 +54,7 @@ export class Consistency {
   readonly #stateMachine: AnyStateMachine;
   readonly #mayIsolate: boolean;
   readonly #channel: PeerChannel;
+  readonly #environmentChecks: EnvironmentChecks;
   readonly #repair: StateRepair;
   readonly #source: StateSource;
   #finding = nothingCompared;
@@ -68,6 +70,7 @@ export class Consistency {
     this.#channel = new PeerChannel(parts);
     this.monitor = new Monitor(parts, this.#channel, stateMachine, (finding) => this.#onFinding(finding));
     this.checks = new Checks(this.#channel, this.monitor, () => this.status);
+    this.#environmentChecks = new EnvironmentChecks(parts.clock, this.#channel, this.monitor, this.checks);
     this.#repair = new StateRepair(parts, this.#channel, (source, meta) => this.#onIncoming(source, meta));
     this.#source = new StateSource(parts, this.#channel, () =>
       this.#repair.isRunning ? 'it is being repaired itself' : this.#missingMethod(),
@@ -114,6 +117,7 @@ export class Consistency {
   end(): void {
     this.#channel.current = null;
     this.monitor.end();
+    this.#environmentChecks.end();
     this.#source.end();
     this.#channel.notify();
   }
@@ -184,6 +188,7 @@ export class Consistency {
       this.#parts.reads.refuseAll(this.isolation);
     }
     this.checks.confirmIfNeeded();
+    this.#environmentChecks.review();
     this.#suspectOnce();
     if (headlineOf(finding) === headlineOf(last)) return;
     if (finding.minority.length > 0 || last.minority.length > 0) this.#tellCore();
@@ -193,7 +198,8 @@ export class Consistency {
   }
 
   #withLikelyCause(finding: Finding): Finding {
-    const cause = finding.verdict === 'diverged' && this.#parts.plugin?.whyDiverged?.();
+    if (finding.verdict !== 'diverged') return finding;
+    const cause = this.#parts.plugin?.whyDiverged?.() ?? this.#environmentChecks.describeDifference();
     return cause ? { ...finding, reason: `${finding.reason}. ${cause}` } : finding;
   }
 

@@ -36,6 +36,7 @@ export class Fingerprinter {
   readonly #stateMachine: AnyStateMachine;
   readonly #onAdded: () => void;
   readonly #pending = new Set<Index>();
+  #environment: string | undefined;
 
   constructor(parts: FingerprinterParts, stateMachine: AnyStateMachine, onAdded: () => void) {
     this.#parts = parts;
@@ -48,6 +49,16 @@ export class Fingerprinter {
   /** True while any fingerprint is being made. */
   get isBusy(): boolean {
     return this.#pending.size > 0;
+  }
+
+  /** Undefined unless the state machine has both `digest()` and `environment()`. It can change, as when a child process restarts. */
+  get environment(): string | undefined {
+    try {
+      if (this.kind === 'digest') this.#environment = this.#stateMachine[hooks]?.environment?.().toString();
+    } catch {
+      // The hook may need a state that is being replaced. Its last result then stands.
+    }
+    return this.#environment;
   }
 
   isPending(index: Index): boolean {

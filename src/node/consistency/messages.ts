@@ -119,6 +119,7 @@ const report = record({
     }),
   ),
   verifiedIndex: count,
+  environment: (value) => value === undefined || text(value),
 });
 
 const snapshot = record({ index: positive, term: positive, size: count, digest: text });

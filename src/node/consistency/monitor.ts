@@ -27,6 +27,10 @@ const RUNS_PER_BOOT = 2 ** 20;
 export class Monitor {
   readonly comparison: Comparison;
   readonly fingerprinter: Fingerprinter;
+  /** The last entry that may have changed the state. A restored state may have been changed by any entry that it covers. */
+  writeIndex: Index = 0;
+  /** The last check entry of the current run, and the time at which it was applied. */
+  lastCheck: { readonly index: Index; readonly at: number } | null = null;
   readonly #parts: PeerChannelParts;
   readonly #channel: PeerChannel;
   readonly #onFinding: (finding: Finding) => void;
@@ -83,9 +87,12 @@ export class Monitor {
     const { own } = this.comparison;
     own.to = entry.index;
     if (isRefused) this.#onRefused(entry.index);
+    if (entry.kind !== 'noop') this.writeIndex = entry.index;
     // A check entry is a no-op other than the one that starts a term.
-    else if (entry.kind === 'noop' && entry.term === this.#lastTerm)
+    else if (entry.term === this.#lastTerm) {
+      this.lastCheck = { index: entry.index, at: this.#parts.clock.now() };
       this.fingerprinter.onCheckEntry(own, this.peers);
+    }
     this.#lastTerm = entry.term;
     if (!this.#timer.isRunning) this.#arm();
   }
@@ -149,8 +156,9 @@ export class Monitor {
   }
 
   #send(to: readonly MemberId[], wantsReply: boolean): void {
-    if (to.length > 0)
-      this.#channel.send(to, { kind: 'report', report: this.comparison.report(), wantsReply });
+    if (to.length === 0) return;
+    const report = { ...this.comparison.report(), environment: this.fingerprinter.environment };
+    this.#channel.send(to, { kind: 'report', report, wantsReply });
   }
 
   #onRefused(index: Index): void {
@@ -168,6 +176,8 @@ export class Monitor {
     );
     this.#reported = { ...this.#reported, through: null };
     this.#idleTicks = 0;
+    this.writeIndex = restoredAt;
+    this.lastCheck = null;
   }
 
   #hasNewDisputes(): boolean {

@@ -191,3 +191,21 @@ it('a migration with a changed date runs once the last member is updated, and ot
     await deploy(cluster, '3.54.1', ['n3'], steps);
     expect([cluster.leader.id, await cluster.runs()]).toEqual(['n1', [1, 10]]);
   }));
+
+it('a member whose SQLite stores another value is isolated within 15 s', () =>
+  play(async (cluster) => {
+    const deployWith = (version: string, result: number, ids?: string[]) => {
+      cluster.options = {
+        driver: driverWith({ sqlite_version: `() => '${version}'`, pi: `() => ${result}` }),
+      };
+      return cluster.deploy([FIRST], ids);
+    };
+    await deployWith('3.54.1', 3);
+    await deployWith('3.54.2', 4, ['n3']);
+    await cluster.client().execute('INSERT INTO runs VALUES (pi())');
+    await cluster.sleep(15_000);
+    expect(cluster.nodes.get('n3').status().consistency).toMatchObject({
+      isolated: true,
+      reason: expect.stringMatching(/this member has SQLite 3\.54\.2 .* but n1 has SQLite 3\.54\.1/),
+    });
+  }));
