@@ -3,7 +3,6 @@ import type { MigrationHooks, MigrationView, StepActivation } from '../../node/b
 import type { Stamp } from '../../node/base/state-machine.ts';
 import type { ContentPart } from '../../storage/library-format.ts';
 import type { SqlConnection } from '../base/connection.ts';
-import type { Connect } from '../base/driver.ts';
 import { commandFormatIn, FORMATS } from '../state/library-state.ts';
 import type { OpenState } from '../state/open-state.ts';
 import { activationContent, JournalMigrator } from './journal-migrator.ts';
@@ -15,7 +14,6 @@ import { pendingUpTo, refusalAmong } from './steps/plans.ts';
 import { withoutHistory } from './steps/steps.ts';
 
 export interface MigratorSettings extends PositionalSettings {
-  readonly connect: Connect;
   /** The connection that commands get. A step that is a function may prepare statements for them on it. */
   readonly commands: SqlConnection;
   state(): OpenState;

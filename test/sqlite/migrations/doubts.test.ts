@@ -195,9 +195,9 @@ it('after a squash, a new file with an old text waits for its confirmation, and 
   Deployments.play(async (cluster) => {
     cluster.ids = ['n1'];
     await cluster.deploy(HISTORY);
-    await cluster.deploy({ '3_drop.sql': FIRST.replace('step', 'step ANY') });
+    await cluster.deploy({ '3_drop.sql': FIRST.replace('TABLE', 'TABLE IF NOT EXISTS') });
     const deploy = (text: string) =>
-      cluster.deploy({ '3_drop.sql': FIRST.replace('step', 'step ANY'), '4.sql': text });
+      cluster.deploy({ '3_drop.sql': FIRST.replace('TABLE', 'TABLE IF NOT EXISTS'), '4.sql': text });
     await deploy(step('add'));
     expect(cluster.messages.at(-1)).toContain('"-- kontiki: run 4.sql as written"');
     expect(await cluster.runs()).toEqual(['add', 'drop']);

@@ -62,3 +62,34 @@ it('an edit is not taken for a squash because the file before it was renamed', (
     const edited = { '1.sql': FIRST, '2_renamed.sql': step('a'), '3.sql': step('c') };
     expect(await refusalOf(cluster, edited)).toContain('3.sql was edited');
   }));
+
+it.each([
+  ['a folder', (...steps) => Object.fromEntries(steps.map((text, at) => [`${at + 1}.sql`, text]))],
+  ['an array', (...steps) => steps],
+])('with a journal and %s, a formatter causes no warning and holds back no step', (_, release) =>
+  alone(async (cluster) => {
+    await cluster.deploy(release('create table runs (step text)'));
+    await cluster.deploy(release('CREATE TABLE "runs" (\r\n  step TEXT -- Its name.\r\n);', step('a')));
+    expect([await cluster.runs(), cluster.messages]).toEqual([['a'], []]);
+  }),
+);
+
+it('a squash that adds a constraint stops the start until it is accepted', () =>
+  alone(async (cluster) => {
+    await cluster.deploy(FILES);
+    expect(await refusalOf(cluster, { '3.sql': UNIQUE })).toMatch(
+      /3.sql was edited.* changes the table runs/,
+    );
+    expect(await refusalOf(cluster, { '3.sql': accepted(UNIQUE) })).toBe('started');
+  }));
+
+it('a squash that cannot be judged starts with a warning, but a later edit of it does not', () =>
+  alone(async (cluster) => {
+    await cluster.deploy({ '1.sql': FIRST });
+    await cluster.client().execute('CREATE TABLE notes (text)');
+    const alter = 'ALTER TABLE notes ADD author';
+    await cluster.deploy({ '1.sql': FIRST, '2.sql': alter });
+    await cluster.deploy({ '2.sql': `${FIRST}; ${alter}` });
+    expect(cluster.status.warnings).toEqual([expect.stringContaining('2.sql was edited')]);
+    expect(await refusalOf(cluster, { '2.sql': `${UNIQUE}; ${alter}` })).toContain('2.sql was edited');
+  }));

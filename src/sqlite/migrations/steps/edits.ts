@@ -1,5 +1,5 @@
-// Decides whether a new text of an applied step matters. Comments and space between statements do not. Those inside a statement
-// do, because SQLite stores the text of a `CREATE`, and the digest of a database covers it.
+// Notices, refuses and accepts a new text of an applied step. Comments and space between statements are no edit. Those inside a statement
+// are, because SQLite stores the text of a `CREATE`, and the digest of a database covers it. With a journal, see `edit-effect.ts`.
 import { StateMachineFailed } from '../../../common/errors.ts';
 import { sha256Of } from '../../../platform/bytes/digest.ts';
 import { statementsOf } from '../../rules/sql-text.ts';
