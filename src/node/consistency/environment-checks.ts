@@ -78,8 +78,7 @@ export class EnvironmentChecks {
     if (lastCheck === null || lastCheck === this.#counted || fingerprinter.isPending(lastCheck.index)) return;
     this.#counted = lastCheck;
     const now = this.#clock.now();
-    const pauseMs = Math.max(PAUSE_MS_MIN, PAUSE_PER_DIGEST * (now - lastCheck.at));
-    this.#pauseEndsAt = Math.max(this.#pauseEndsAt, now + pauseMs);
+    this.#pauseEndsAt = now + Math.max(PAUSE_MS_MIN, PAUSE_PER_DIGEST * (now - lastCheck.at));
   }
 
   /** Returns the members with another environment. One that has not reported cannot be compared yet, and reports when it can. */
@@ -97,8 +96,9 @@ export class EnvironmentChecks {
    */
   #isUnchecked({ evidence, lastState }: PeerView): boolean {
     const { writeIndex, lastCheck } = this.#monitor;
-    if (lastState.index >= writeIndex) return false;
+    // The digests of a snapshot are no substitute, because any member may skip them.
     if (lastCheck === null || lastCheck.index < writeIndex) return true;
+    if (lastState.index >= writeIndex) return false;
     return evidence.restoredAt >= lastCheck.index || evidence.fingerprints.has(lastCheck.index);
   }
 }
