@@ -51,6 +51,7 @@ const NEEDS: [mutant: RegExp, scenario: RegExp][] = [
   [/^sql-(wal-takes|idle-wal|rebuild|spare|quota)/, /upkeep:/],
   [/skips-its-sync/, /power: true/],
   [/caller-left|^hung-writer/, /rate-recovers:/],
+  [/^sqlite-versions/, /other-sqlite:/],
   [/^(shared-commit|direct-step)/, /shared-commits:/],
 ];
 

@@ -195,6 +195,8 @@ export interface ServiceSpec {
   readonly upkeep?: number | undefined;
   /** The size of SQLite's write-ahead log at which a checkpoint is due, in bytes. */
   readonly checkpoint?: number | undefined;
+  /** The members with another version of SQLite. */
+  readonly 'other-sqlite'?: readonly string[] | undefined;
   readonly 'shared-commits'?: boolean | undefined;
   /** The number of instances with the role `client`. Default: 0. */
   readonly clients?: number | undefined;

@@ -33,3 +33,12 @@ it.each(['cluster: {groups: 2}', 'network: {tcp: {}}', 'timeline: [{at: 1s, dril
     expect(() => parse(rest)).toThrow('this only without `workload.service`');
   },
 );
+
+it('members with different versions of SQLite notice that they have diverged', async () => {
+  const scenario = parseScenario(
+    'duration: 2s\nworkload: {operations-per-second: 5, service: {jobs: false, other-sqlite: [n3]}}',
+  );
+  const { violation, checkers } = await runScenario(scenario, { seed: 1 });
+  expect(violation).toBeNull();
+  expect(checkers.find(({ name }) => name === 'sql-divergence-noticed').passed).toBe(true);
+});

@@ -369,6 +369,7 @@ export class Services implements Extension {
   }
 
   #onObservation(replica: NodeId, group: ServiceGroup, observation: Observation): void {
+    if (observation.kind === 'alarm' && this.#parts.some((part) => part.explainsAlarm?.(group))) return;
     this.#run.cluster.lostSnapshots.observe(replica, `service/${group}`, observation);
     if (group === this.subject?.group) this.subject.observe(replica, observation);
     this.#group(group)?.observe({ atMs: this.#run.cluster.nowMs, replica, kind: 'replica', observation });

@@ -59,6 +59,14 @@ export const sqlDatabaseMutants: readonly Mutant[] = [
   ...sharedCommitMutants,
   ...directStepMutants,
   {
+    name: 'sqlite-versions-go-unchecked',
+    description: 'Members with different versions of SQLite are not compared after writes.',
+    source: 'Kontiki 0.13.0',
+    testOnly: true,
+    file: 'src/node/consistency/consistency.js',
+    edits: [{ find: 'this.#environmentChecks.review();', plant: '' }],
+  },
+  {
     name: 'sql-commit-skips-its-conflict-check',
     description: 'A transaction that has lost the write lock is committed anyway.',
     source: 'Berenson et al., A Critique of ANSI SQL Isolation Levels, P4 (lost update)',

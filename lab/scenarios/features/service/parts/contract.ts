@@ -71,6 +71,8 @@ export interface ServiceDriver {
   /** Called at time 0 of the timeline. */
   start?(): void;
   observe?(member: NodeId, group: ServiceGroup, observation: Observation): void;
+  /** Whether the part has made the replicas of a group diverge, so that an alarm is no false one. */
+  explainsAlarm?(group: ServiceGroup): boolean;
   /** Whether one of the part's faults explains why a member has failed. It is then restarted. */
   explains?(member: NodeId, error: unknown): boolean;
   /** Called every 50 ms of simulated time. */

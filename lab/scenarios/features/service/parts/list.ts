@@ -16,6 +16,7 @@ import { runAheadPart } from './shared-commits/run-ahead.ts';
 import { smallDisks } from './small-disks.ts';
 import { smallHeapPart } from './small-heap.ts';
 import { sqlArgumentsPart } from './sql-arguments.ts';
+import { sqliteVersionsPart } from './sqlite-versions.ts';
 import { trialPremisesPart } from './trial-premises.ts';
 import { upkeepPart } from './upkeep.ts';
 import { writerPremisesPart } from './writer-premises.ts';
@@ -43,4 +44,5 @@ export const serviceParts: readonly ServicePart[] = [
   loadPart,
   progressPart,
   runAheadPart,
+  sqliteVersionsPart,
 ];

@@ -43,6 +43,8 @@ export class SqlFiles {
   checkIntervalMs: number | undefined;
   /** If set, the premises of Kontiki's safety arguments are checked. */
   onViolation: ((message: string) => void) | null = null;
+  /** Changes the driver of the next `open`, as an update of SQLite does. */
+  wrapDriver = (driver: Connect): Connect => driver;
   /** The number of connections and files that were open when the instance last ended. */
   leftOpen = 0;
   #device: SimulatedDevice | null = null;
@@ -108,7 +110,7 @@ export class SqlFiles {
   }
 
   open(thread: SimulatedThread, options: SqlDatabaseOptions): SqlDatabase {
-    const driver = loadDriver(options.driver ?? DEFAULT_DRIVER);
+    const driver = this.wrapDriver(loadDriver(options.driver ?? DEFAULT_DRIVER));
     const { checkpointBytes, checkIntervalMs } = this;
     const shared: SqlDisk = {
       volume: this.#ensureVolume(),
