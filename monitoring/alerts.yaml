@@ -180,8 +180,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The {{ $labels.role }} certificate of replica {{ $labels.replica }} expires soon or has expired.
-          description: No connection can be made with an expired certificate. Renew it, as in docs/guide/tls.md.
+          summary: A certificate or credential of replica {{ $labels.replica }} ({{ $labels.role }}) expires soon or has expired.
+          description: >-
+            No connection can be made once it has expired. Renew it, as in docs/guide/tls.md or
+            docs/guide/credentials.md.
 
       - alert: KontikiRevokedListInvalid
         expr: max without (group) (transport_revoked_list_invalid) == 1

@@ -9,6 +9,7 @@ import type { Random } from '../platform/random.ts';
 import { nodeClock } from '../platform/system/node-clock.ts';
 import { heapOf } from '../platform/system/node-heap.ts';
 import { nodeRandom } from '../platform/system/node-random.ts';
+import { messageOf } from '../platform/thrown-value.ts';
 import type { GroupId } from '../raft/identity.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import {
@@ -23,7 +24,7 @@ import {
 import type { Dial } from '../transport/client-channel.ts';
 import { tcpAddressMistake } from '../transport/tcp/address-mistake.ts';
 import { tcpDial } from '../transport/tcp/dial.ts';
-import { aSecretWithoutTls } from '../transport/tcp/tls/secret.ts';
+import { aSecretWithoutTls, type Secret } from '../transport/tcp/tls/secret.ts';
 import { certificatesOf, type TlsOptions } from '../transport/tcp/tls/tls-options.ts';
 import { clientTls } from './client-tls.ts';
 import { secretDial } from './secret-dial.ts';
@@ -61,8 +62,11 @@ export interface ClientOptions<Command, Result, Query, Answer> {
    * never resent, and fails with `OutcomeUnknown`. Default: `fail`.
    */
   readonly whenClusterChanges?: 'fail' | 'follow' | undefined;
-  /** The cluster's secret, or a credential from `createCredential`. Of several secrets, the first is presented and all are trusted. */
-  readonly secret?: string | readonly string[] | undefined;
+  /**
+   * The cluster's secret, or a credential from `createCredential`. Of several secrets, the first is presented and all are trusted.
+   * A function is called for each new connection and once a minute, so it can reload a renewed credential.
+   */
+  readonly secret?: string | readonly string[] | (() => string | readonly string[]) | undefined;
   /**
    * The TLS settings for a cluster that uses certificates, with a client certificate issued by the cluster's
    * certificate authority. A function is called for each new connection, so it can reload renewed
@@ -140,10 +144,12 @@ export function clientSettings<Command, Result, Query, Answer>(
     typeof given === 'string' ? { members: given.split(',') } : isList(given) ? { members: given } : given;
   const problems = validateOptions(options, clientOptions);
   const certificates = isOptions(options) ? certificatesOf(options.tls, problems) : null;
+  const secret = isOptions(options) ? firstSecret(options, problems) : undefined;
   const members = problems.length === 0 ? options.members.map(parseMember) : [];
   if (problems.length === 0) problems.push(...validateNetwork(options, members));
   if (problems.length > 0) throw new InvalidOptions(problems);
-  const { platform, secret } = options;
+  const { platform } = options;
+  const reload = typeof options.secret === 'function' ? options.secret : undefined;
   const clock = platform?.clock ?? systemClock;
   const timing = { clock, ...dialTiming };
   const tls = certificates === null ? null : clientTls(certificates, members, clock);
@@ -166,7 +172,9 @@ export function clientSettings<Command, Result, Query, Answer>(
     clock,
     random: platform?.random ?? nodeRandom(),
     heap: heapOf(platform),
-    dial: platform?.dial ?? (secret === undefined ? tcpDial({ ...timing, tls }) : secretDial(secret, timing)),
+    dial:
+      platform?.dial ??
+      (secret === undefined ? tcpDial({ ...timing, tls }) : secretDial(secret, timing, reload)),
   };
 }
 
@@ -189,9 +197,9 @@ const clientOptions: OptionTable<AnyOptions> = {
   pendingRequestsMax: aPositiveInteger,
   readConsistency: (_name, level) => validateConsistencyName(level),
   whenClusterChanges: expecting('"fail" or "follow"', (mode) => mode === 'fail' || mode === 'follow'),
-  // `certificatesOf` validates this option as it loads the certificates.
+  // `certificatesOf` and `firstSecret` validate these options as they read them.
   tls: unchecked,
-  secret: aSecretWithoutTls,
+  secret: unchecked,
   reconnect: nested<NonNullable<AnyOptions['reconnect']>>('an object', {
     fromMs: aPositiveInteger,
     toMs: aPositiveInteger,
@@ -211,6 +219,22 @@ export const dialTiming = {
    */
   keepAliveMs: 2000,
 };
+
+/** Returns the first value of the option `secret`, and appends its problems. */
+function firstSecret(
+  { secret, tls }: Pick<AnyOptions, 'secret' | 'tls'>,
+  problems: string[],
+): Secret | undefined {
+  if (secret === undefined) return undefined;
+  try {
+    const value = typeof secret === 'function' ? secret() : secret;
+    problems.push(...aSecretWithoutTls('secret', value, { tls }));
+    return value;
+  } catch (error) {
+    problems.push(`secret: ${messageOf(error)}`);
+    return undefined;
+  }
+}
 
 const isList = (value: unknown): value is readonly string[] => Array.isArray(value);
 

@@ -615,7 +615,7 @@ export const metricCatalogue = {
     kind: 'gauge',
     unit: 'seconds',
     labels: ['role'],
-    help: 'When the first TLS certificate of each role (own, chain or authority) expires, in seconds since the Unix epoch.',
+    help: 'When the first TLS certificate of each role (own, chain or authority) expires, in seconds since the Unix epoch. The role credential is the credential of a client instance.',
   },
 
   // ---- storage, summed over all groups that share it

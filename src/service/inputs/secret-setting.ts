@@ -7,6 +7,8 @@ import type { Found, SettingsReader } from './reader.ts';
 export interface FoundSecret {
   readonly secret: Secret;
   readonly source: string;
+  /** The file that it was read from. */
+  readonly path?: string;
 }
 
 /**
@@ -43,7 +45,7 @@ export function findSecret(
     namedFile.value === '' ? otherFile : { ...namedFile, value: existingPath(namedFile, reader.variables) };
   if (file === undefined) return null;
   try {
-    return checked(readText(file.value), file.source);
+    return { ...checked(readText(file.value), file.source), path: file.value };
   } catch (error) {
     const why = messageOf(error).replaceAll(file.value, 'FILE');
     problems.push(`${file.source}: cannot read the secret from its file: ${why}`);

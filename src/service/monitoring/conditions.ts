@@ -3,8 +3,8 @@
 import { TASK_WAIT_MAX_MS } from '../../common/status/task-wait.ts';
 import type { Metrics } from '../../metrics/catalogue.ts';
 import type { CoordinatorMetrics } from '../../metrics/coordinator-metrics.ts';
-import type { CertificateStatus } from '../../transport/contract.ts';
-import { validityProblem } from '../../transport/tcp/tls/tls-expiry.ts';
+
+import { type Validity, validityProblem } from '../../transport/tcp/tls/tls-expiry.ts';
 
 export interface Condition {
   /** The warning, which may change while the condition lasts. */
@@ -111,12 +111,15 @@ export function* coordinatorConditions(metrics: CoordinatorMetrics): Generator<C
 }
 
 export function* certificateConditions(
-  certificates: readonly CertificateStatus[],
+  certificates: readonly Validity[],
   wallMs: number,
 ): Generator<Condition> {
   const problems = certificates.flatMap((one) => validityProblem(one, wallMs)?.message ?? []);
-  if (problems.length > 0)
-    yield { text: problems.join('; '), ended: 'the TLS certificates are valid, and none expires soon' };
+  const ended =
+    certificates[0]?.role === 'credential'
+      ? 'the credential has been renewed'
+      : 'the TLS certificates are valid, and none expires soon';
+  if (problems.length > 0) yield { text: problems.join('; '), ended };
 }
 
 /** A peer that has never answered this leader has no contact age. */

@@ -4,7 +4,7 @@ import type { CoordinatorMetrics } from '../../metrics/coordinator-metrics.ts';
 import { backoffMs } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { Timer } from '../../platform/timer.ts';
-import type { CertificateStatus } from '../../transport/contract.ts';
+import type { Validity } from '../../transport/tcp/tls/tls-expiry.ts';
 import {
   type Condition,
   certificateConditions,
@@ -19,8 +19,8 @@ export interface Observed {
   /** The metrics of each group that should have a replica here. Null if there is no member, or it does not answer. */
   readonly replicas: readonly (readonly [group: string, metrics: Metrics | undefined])[] | null;
   readonly coordinator: CoordinatorMetrics;
-  /** The certificates of a client instance. A member's transport watches its own. */
-  readonly certificates?: readonly CertificateStatus[];
+  /** The certificates or the credential of a client instance. A member's transport watches its own. */
+  readonly certificates?: readonly Validity[];
 }
 
 interface Episode {

@@ -1,13 +1,17 @@
 import type { Route } from '../../client/client.ts';
+import { ClientSecret } from '../../client/client-secret.ts';
 import { clientSettings } from '../../client/options.ts';
 import type { PlainLogger } from '../../common/plain-logger.ts';
 import type { RequestOptions } from '../../common/requests/request.ts';
 import type { Metrics } from '../../metrics/catalogue.ts';
 import { earliestExpiries } from '../../metrics/certificate-expiries.ts';
+import { utf8Text } from '../../platform/bytes/utf8-text.ts';
 import { messageOf } from '../../platform/thrown-value.ts';
 import type { DialledReplica } from '../../transport/client-channel.ts';
-import type { CertificateStatus } from '../../transport/contract.ts';
+import type { Secret } from '../../transport/tcp/tls/secret.ts';
+import type { Validity } from '../../transport/tcp/tls/tls-expiry.ts';
 import { type Certificates, certificatesOf } from '../../transport/tcp/tls/tls-options.ts';
+import { readChangingFile } from '../inputs/changing-file.ts';
 import { type Credentials, credentialsOf } from '../inputs/credentials.ts';
 import { groupsOf } from '../inputs/module.ts';
 import type { Opened } from '../messages.ts';
@@ -33,7 +37,11 @@ export class RemoteMembers implements Role {
   readonly #platform: ServicePlatform;
   readonly #instance: ClientInstance;
   /** One value for all groups, so that their clients share a connection to each member. */
-  readonly #credentials: Omit<Credentials, 'plain'>;
+  readonly #credentials: {
+    readonly secret: Secret | (() => Secret) | undefined;
+    readonly tls: Credentials['tls'];
+  };
+  readonly #secret: ClientSecret | null;
   readonly #certificates: Certificates | null;
   #reloadedAt: number;
   #clusterId: string | null = null;
@@ -42,7 +50,14 @@ export class RemoteMembers implements Role {
     this.#platform = platform;
     this.#instance = instance;
     const { secret, plain, tls } = credentialsOf(instance.settings, instance.module) ?? {};
-    this.#credentials = { secret: plain === 'dialled' ? undefined : secret, tls };
+    const { credentialFile: file } = instance.settings;
+    const read = file === undefined ? undefined : () => readCredential(file);
+    const own = secret === undefined || plain === 'dialled' ? null : new ClientSecret(secret, read);
+    this.#secret = own;
+    this.#credentials = {
+      secret: own !== null && read !== undefined ? () => own.reload() : own?.reload(),
+      tls,
+    };
     // `clientSettings` refuses invalid certificates.
     this.#certificates = certificatesOf(tls, []);
     this.#reloadedAt = platform.clock.now();
@@ -99,16 +114,17 @@ export class RemoteMembers implements Role {
   }
 
   /**
-   * Returns the certificates that a new connection would use. Connections last for months, so without this check
-   * an expiry would go unnoticed until one breaks.
+   * Returns the certificates or the credential that a new connection would use. Connections last for months, so without
+   * this check an expiry would go unnoticed until one breaks.
    */
-  certificates(): readonly CertificateStatus[] {
+  certificates(): readonly Validity[] {
     const now = this.#platform.clock.now();
     if (now - this.#reloadedAt >= RELOAD_INTERVAL_MS) {
       this.#reloadedAt = now;
       this.#certificates?.reload();
+      this.#secret?.reload();
     }
-    return this.#certificates?.credentials.statuses ?? [];
+    return this.#certificates?.credentials.statuses ?? [this.#secret?.validity ?? []].flat();
   }
 
   metrics(): Pick<Metrics, 'transport_certificate_expiry_timestamp_seconds'> {
@@ -126,6 +142,14 @@ export class RemoteMembers implements Role {
       `the client ${settings.id} now uses cluster ${clusterId}, which has replaced ${former}, ` +
       'for example in a restore. Its locks and leases have ended, and the data may be older';
     logger.warn({ clusterId }, message);
+  }
+}
+
+function readCredential(path: string): string {
+  try {
+    return utf8Text(readChangingFile(path));
+  } catch (cause) {
+    throw new Error(`cannot read ${path}: ${messageOf(cause)}`, { cause });
   }
 }
 

@@ -5,7 +5,7 @@ import type { RequestOptions } from '../../common/requests/request.ts';
 import type { Metrics } from '../../metrics/catalogue.ts';
 import type { DialChild } from '../../platform/processes.ts';
 import type { DialledReplica } from '../../transport/client-channel.ts';
-import type { CertificateStatus } from '../../transport/contract.ts';
+import type { Validity } from '../../transport/tcp/tls/tls-expiry.ts';
 import type { Answers, Opened } from '../messages.ts';
 import type { ServiceOptions } from '../options.ts';
 import type { MemberSettings } from '../settings.ts';
@@ -35,7 +35,7 @@ export interface Role {
    */
   backupSource?(client: AnyClient, route: Route, limits: RequestOptions): Promise<DialledReplica>;
   /** A member lacks this method and the next, because its replicas report its certificates. */
-  certificates?(): readonly CertificateStatus[];
+  certificates?(): readonly Validity[];
   metrics?(): Pick<Metrics, 'transport_certificate_expiry_timestamp_seconds'>;
   close(): Promise<void>;
 }

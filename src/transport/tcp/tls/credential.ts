@@ -2,7 +2,6 @@
 // the name is in base64url. It has only the certificate of the members' authority, so its holder can verify a member, but cannot pose
 // as one. Its own certificate carries the `NamedCaller` as a URI among its alternative names, and the name in the string is only a label.
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import type { PeerCertificate } from 'node:tls';
 import type { NamedCaller } from '../../../platform/grants.ts';
 import type { TlsOptions } from './tls-options.ts';
 
@@ -21,10 +20,25 @@ export function uriOf(caller: NamedCaller): string {
   return schemeOf(caller) + Buffer.from(JSON.stringify(caller)).toString('base64url');
 }
 
-/** The certificate must have been verified. Returns null if it has another scheme. */
-export function callerIn({ subjectaltname = '' }: PeerCertificate): NamedCaller | null {
+/** A member must have verified the certificate first. Returns null if it has another scheme. */
+export function callerIn({
+  subjectaltname = '',
+}: {
+  readonly subjectaltname?: string | undefined;
+}): NamedCaller | null {
   if (!KNOWN_SCHEME.test(subjectaltname)) return null;
   return JSON.parse(Buffer.from(subjectaltname.replace(KNOWN_SCHEME, ''), 'base64url').toString());
+}
+
+/** Returns what a credential says about its holder, without verifying it. Returns null for any other text. */
+export function callerOfCredential(text: string): NamedCaller | null {
+  if (!isCredential(text)) return null;
+  try {
+    const certificate = new X509Certificate(Buffer.from(text.split('.')[3] ?? '', 'base64url'));
+    return callerIn({ subjectaltname: certificate.subjectAltName });
+  } catch {
+    return null;
+  }
 }
 
 export function encodeCredential(

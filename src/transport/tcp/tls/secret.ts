@@ -4,8 +4,8 @@
 // The derivation is a protocol between releases. Version 1 stretches the secret with scrypt, takes the result as the seed of an
 // Ed25519 key, and names the authority after the public key. Another version needs another salt, and must trust this one too.
 //
-// A second authority, whose seed is an HMAC of the first seed, signs the credentials of named callers. A member of 0.12.0 would
-// take any certificate of the first authority for a member's. It does not trust the second, and so refuses every credential.
+// A second authority, whose seed is an HMAC of the first seed, signs the credentials of named callers. Only the holders of the
+// secret trust it, so a caller never takes another caller's certificate for a member's.
 import {
   createHmac,
   createPrivateKey,

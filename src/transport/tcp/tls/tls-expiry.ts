@@ -1,21 +1,27 @@
 import type { CertificateProblem, CertificateStatus } from '../../contract.ts';
 
+/** The period in which a certificate, or a caller's credential, is valid. */
+export interface Validity extends Omit<CertificateStatus, 'role'> {
+  readonly role: CertificateStatus['role'] | 'credential';
+}
+
 export interface ValidityProblem {
   readonly reason: Exclude<CertificateProblem, 'untrusted'>;
   readonly message: string;
 }
 
 /**
- * Returns a warning if a certificate is not valid at the wall-clock time `nowMs`, or expires soon. The message
+ * Returns a warning if a certificate or a credential is not valid at the wall-clock time `nowMs`, or expires soon. The message
  * does not depend on the time, so that repeats can be recognized.
  */
-export function validityProblem(certificate: CertificateStatus, nowMs: number): ValidityProblem | null {
+export function validityProblem(certificate: Validity, nowMs: number): ValidityProblem | null {
   const { role, subject, validFromMs, validToMs } = certificate;
   const name = `${ROLE_NAMES[role]} (${subject})`;
-  const failure = 'new connections that depend on it fail';
+  const failure = role === 'credential' ? 'the members refuse it' : 'new connections that depend on it fail';
   if (nowMs >= validToMs)
     return { reason: 'expired', message: `${name} expired at ${dateOf(validToMs)}, so ${failure}: renew it` };
-  if (nowMs < validFromMs) {
+  // A member does not compare a credential's date of issue with its clock.
+  if (nowMs < validFromMs && role !== 'credential') {
     const message = `${name} is not valid before ${dateOf(validFromMs)}, so ${failure}: check the clock`;
     return { reason: 'not-yet-valid', message };
   }
@@ -30,8 +36,9 @@ export const dateOf = (ms: number): string => String(new Date(ms).toJSON()).repl
 
 const NOTICE_MAX_MS = 30 * 24 * 60 * 60_000;
 
-const ROLE_NAMES: Readonly<Record<CertificateStatus['role'], string>> = {
+const ROLE_NAMES: Readonly<Record<Validity['role'], string>> = {
   own: 'the TLS certificate',
   chain: 'a certificate in the chain of the TLS certificate',
   authority: 'a certificate in tls.ca',
+  credential: "this client's credential",
 };
