@@ -175,7 +175,12 @@ export class ClusterView {
     const leaderText =
       this.leader === null ? 'no leader is known' : `${this.leader.id} is the leader${unreachableSuffix}`;
     const reachable = reached.length === 0 ? [] : [`${reached.join(', ')} can be reached`];
-    return [leaderText, ...reachable, ...unreached].join('; ');
+    // The call has only timed out, because a member that is down may accept the client. The refusals are the likely cause.
+    const refusing = links.filter(({ refusal }) => refusal?.reason === 'not-trusted');
+    const names = refusing.map(({ id, address }) => id || address).join(', ');
+    const isPartial = refusing.length > 0 && refusing.length < links.length;
+    const refused = isPartial ? [`this client was refused by ${names}, but not by every member`] : [];
+    return [...refused, leaderText, ...reachable, ...unreached].join('; ');
   }
 
   /**

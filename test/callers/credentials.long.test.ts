@@ -71,7 +71,7 @@ it('a hand-written state machine needs call:*, and refuses an edited, expired, r
     'of worker expired at',
   );
   await expect(read(credential('worker', ['call:*'], { secret: OTHER_SECRET }))).rejects.toThrow(
-    'made from another secret',
+    'the other side has another secret',
   );
   await expect(read((await credential('gone', ['call:*'])).replace('.gone.', '.worker.'))).rejects.toThrow(
     'of gone was revoked',
@@ -89,6 +89,21 @@ it('a hand-written state machine needs call:*, and refuses an edited, expired, r
     'latin1',
   ).toString('base64url');
   await expect(read(parts.join('.'))).rejects.toMatchObject({ reason: 'not-trusted' });
+});
+
+it('while a member is down, the timeout of a revoked caller names the members that have refused it', async () => {
+  const endpoints = await endpointsOf('a', 'b', 'c');
+  for (const id of ['a', 'b']) await open(id, endpoints, { secret: SECRET, revoked: ['gone'] });
+  const failureOf = (client) => client.read(null, { timeoutMs: 200 }).catch((error) => error);
+  const gone = clientOf(endpoints, await credential('gone', ['call:*']));
+  await expect
+    .poll(() => failureOf(gone), { timeout: 30_000 })
+    .toMatchObject({
+      reason: 'timed-out',
+      message: expect.stringMatching(/was refused by a, b, but not by every member.*of gone was revoked/),
+    });
+  const other = clientOf(endpoints, await credential('other', ['call:*']));
+  expect((await failureOf(other)).message).not.toContain('refused by');
 });
 
 it('the holder of a credential can neither act as a member nor pose as one to a client', async () => {
