@@ -8,6 +8,7 @@ import { encodeFrame } from '../frame.ts';
 import type { Refusal } from '../handshake.ts';
 import type { ElectionTimeouts } from '../node-hooks.ts';
 import type { TcpSettings } from '../tcp-settings.ts';
+import { ClientRoom } from './client-room.ts';
 import { ConnectedCallers } from './connected-callers.ts';
 import { EventThrottle } from './event-throttle.ts';
 import { TemporaryRefusals } from './temporary-refusals.ts';
@@ -19,6 +20,7 @@ export class TcpContext {
   /** For each Raft group that serves clients, the callback that takes over a new client connection. */
   readonly servedGroups: ReadonlyMap<GroupId, AcceptClient>;
   readonly callers: ConnectedCallers;
+  readonly room: ClientRoom;
   /** The current local identity, which is sent in handshakes. */
   identity: TransportIdentity;
   readonly #local: LocalEndpoint & ElectionTimeouts;
@@ -35,6 +37,7 @@ export class TcpContext {
     this.counters = counters;
     this.servedGroups = servedGroups;
     this.identity = local.identity;
+    this.room = new ClientRoom(settings.clientConnectionsMax, settings.heap);
     this.#local = local;
     this.#throttle = new EventThrottle(settings.clock);
     this.#temporary = new TemporaryRefusals(settings.clock);

@@ -292,10 +292,6 @@ export class TcpEndpoint implements TcpTransport, NewCallers {
         releaseSlot();
         this.#onWelcomed(welcomed);
       },
-      clientsFull: () =>
-        this.#clients.size < this.#settings.clientConnectionsMax
-          ? null
-          : `${this.#clients.size} clients are connected, which is the limit: raise the replica's \`clientConnectionsMax\``,
       onClosed: (closed) => {
         this.#handshaking.delete(closed);
         this.#clients.delete(closed);
