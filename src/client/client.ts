@@ -71,7 +71,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     this.#dispatcher = dispatcher;
     (settings as InternalSettings)[ROUTE_READER]?.(() => dispatcher.cluster.routeToLeader);
     this.#session = new ManagedSession(dispatcher, codecs.result, timeoutMs, onEnded);
-    this.#streams = new RemoteStreams(dispatcher);
+    this.#streams = new RemoteStreams(dispatcher, settings.heap);
     (settings as InternalSettings)[STREAMS_READER]?.(this.#streams);
     this.#readContext = {
       dispatcher,

@@ -469,6 +469,7 @@ export class Service<Value = unknown, Module = unknown>
     const own = {
       progress,
       stoppedBy,
+      heap: this.#platform.heap ?? null,
       [ROUTE_READER]: (route: Route) => this.#routes.set(group, route),
       [STREAMS_READER]: group === 'machine' ? this.#removedWatches.attach : undefined,
     };
@@ -476,7 +477,7 @@ export class Service<Value = unknown, Module = unknown>
     this.#clients.set(group, client);
     // This thread collects the pages of keys and the results of a transaction's batch, and would end its member with them.
     if (group !== 'machine' && !(this.#member instanceof RemoteMembers))
-      weightLimits.set(client, new WeightLimit(this.#platform.heap ?? null, requestWeightMax));
+      weightLimits.set(client, new WeightLimit(own.heap, requestWeightMax));
     if (group !== 'machine') return client;
     this.#machine = this.#calls.counted(group, client, ['propose', 'read']);
     const { clock, random } = this.#platform;

@@ -5,6 +5,7 @@ import { EventDecoder } from '../../common/subscriptions/event-decoder.ts';
 import { ReaderTurns } from '../../common/subscriptions/reader-turns.ts';
 import type { SubscribeOptions, Subscription } from '../../common/subscriptions/subscription.ts';
 import { Feeds, isWatching } from '../../common/watches/feeds.ts';
+import type { Heap } from '../../platform/heap.ts';
 import { Pacer } from '../../platform/slices.ts';
 import { Timer } from '../../platform/timer.ts';
 import type { Dispatcher } from '../dispatcher.ts';
@@ -28,13 +29,13 @@ export class RemoteStreams implements StreamParts {
   readonly #timer: Timer;
   #watchRefusal: Closed | null = null;
 
-  constructor(dispatcher: Dispatcher) {
+  constructor(dispatcher: Dispatcher, heap: Heap | null) {
     const { clock } = dispatcher;
     this.dispatcher = dispatcher;
     this.moves = new ReaderTurns(clock);
     this.#timer = new Timer(clock);
     this.#turns = new ReaderTurns(clock);
-    this.#feeds = new Feeds(clock, (feed) =>
+    this.#feeds = new Feeds(clock, heap, (feed) =>
       this.#add(new RemoteWatch(this, feed, () => this.#watchRefusal)),
     );
     dispatcher.onClusterChange = () => {

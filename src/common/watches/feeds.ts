@@ -1,6 +1,8 @@
 import type { Clock } from '../../platform/clock.ts';
+import type { Heap } from '../../platform/heap.ts';
 import type { SubscribeOptions, Subscription } from '../subscriptions/subscription.ts';
 import { Feed, type FeedSource } from './feed.ts';
+import { type HeldValues, heldValuesOf } from './held-values.ts';
 import { keyOfCall, watchedCall } from './protocol.ts';
 import { ResultPool } from './result-pool.ts';
 import { Viewer, type ViewerParts } from './viewer.ts';
@@ -16,11 +18,14 @@ export function isWatching(options: SubscribeOptions): options is WatchingOption
 export class Feeds implements ViewerParts {
   readonly clock: Clock;
   readonly wakeups: Wakeups;
+  readonly values: HeldValues | null;
   readonly results = new ResultPool();
   readonly #sourceOf: (feed: Feed) => FeedSource;
   readonly #feeds = new Map<string, Feed>();
 
-  constructor(clock: Clock, sourceOf: (feed: Feed) => FeedSource) {
+  /** @param heap - Null in a simulation that has no heap. */
+  constructor(clock: Clock, heap: Heap | null, sourceOf: (feed: Feed) => FeedSource) {
+    this.values = heap && heldValuesOf(heap);
     this.clock = clock;
     this.wakeups = new Wakeups(clock);
     this.#sourceOf = sourceOf;

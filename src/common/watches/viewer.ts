@@ -6,14 +6,26 @@ import { AwaitingCaller } from '../requests/caller.ts';
 import { type GiveUp, type RequestOptions, refusalOf } from '../requests/request.ts';
 import type { Cursor, Delivery, Subscription } from '../subscriptions/subscription.ts';
 import type { Feed, FeedViewer } from './feed.ts';
+import type { HeldValues, ValueWeight } from './held-values.ts';
 import type { WatchedResult } from './protocol.ts';
 import type { Wakeups } from './wakeups.ts';
 
-type Next = IteratorResult<Delivery<WatchedResult>, undefined>;
+export interface WatchDelivery extends Delivery<WatchedResult> {
+  /**
+   * Counts the decoded result against the heap, until the next call or the end of the watch. A viewer of another release may lack it.
+   *
+   * @throws Overloaded
+   */
+  readonly hold?: (weight: ValueWeight) => void;
+}
+
+type Next = IteratorResult<WatchDelivery, undefined>;
 
 export interface ViewerParts {
   readonly clock: Clock;
   readonly wakeups: Wakeups;
+  /** Null in a simulation that has no heap. */
+  readonly values: HeldValues | null;
   /** Returns the feed of a query, and creates it if there is none. */
   feedOf(call: Uint8Array): Feed;
 }
@@ -34,6 +46,7 @@ export class Viewer implements Subscription<WatchedResult>, FeedViewer {
   readonly #options: RequestOptions;
   readonly #readers: AwaitingCaller<Next>[] = [];
   #feed: Feed | null = null;
+  #held: ValueWeight | null = null;
   #timer: Timer | null = null;
   #stopListening: (() => void) | null = null;
   /** Creates the error that ends the loop. One signal can abort thousands of viewers, so that waits for their slices. */
@@ -131,10 +144,18 @@ export class Viewer implements Subscription<WatchedResult>, FeedViewer {
     const latest = this.#feed?.latest;
     if (latest && latest.digest !== this.known && this.#readers.length > 0) {
       this.known = latest.digest;
-      this.#readers.shift()?.resolve({ done: false, value: { event: latest, cursor: NO_CURSOR } });
+      const value = { event: latest, cursor: NO_CURSOR, hold: this.#hold };
+      this.#readers.shift()?.resolve({ done: false, value });
     }
     if (this.#readers.length > 0) this.#feed?.ask(this);
   }
+
+  readonly #hold = (weight: ValueWeight): void => {
+    // The watch can have ended since its result was delivered, and nothing would release the weight.
+    if (this.#feed === null) return;
+    this.#parts.values?.replace(this.#held, weight);
+    this.#held = weight;
+  };
 
   #end(failure: () => unknown): void {
     this.#failure ??= failure;
@@ -145,6 +166,8 @@ export class Viewer implements Subscription<WatchedResult>, FeedViewer {
     this.#timer?.stop();
     this.#stopListening?.();
     this.#feed?.leave(this);
+    if (this.#held !== null) this.#parts.values?.release(this.#held);
+    this.#held = null;
     this.#stopListening = null;
     this.#feed = null;
   }

@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import { weightOfCopy } from '../../common/codec/answer-scale.ts';
 import { shallowCopyOf } from '../../platform/index-keys.ts';
 import { copyData } from '../data.ts';
 
@@ -47,27 +48,40 @@ export interface VersionedResult {
   readonly clusterId?: string | null | undefined;
 }
 
-/**
- * Freezes data, and returns a function that gives one viewer its value. JavaScript cannot freeze a date or bytes, so each viewer
- * gets a copy of those, and of the objects and lists around them. All other parts are shared.
- */
-export function share(data: unknown): () => unknown {
-  return copierOf(data) ?? (() => data);
+export interface SharedValue {
+  /** Gives one viewer its value. */
+  readonly take: () => unknown;
+  /** The weight of the parts that `take` copies. */
+  readonly copyWeight: number;
 }
 
-/** Returns null if the value can be shared as it is. */
-function copierOf(value: unknown): (() => unknown) | null {
+/**
+ * Freezes data for its viewers. JavaScript cannot freeze a date or bytes, so each viewer gets a copy of those, and of the objects
+ * and lists around them. All other parts are shared.
+ */
+export function share(data: unknown): SharedValue {
+  const copies = { weight: 0 };
+  const take = copierOf(data, copies) ?? (() => data);
+  return { take, copyWeight: Math.ceil(copies.weight) };
+}
+
+/** Returns null if the value can be shared as it is. Otherwise it adds the weight of a copy to `copies`. */
+function copierOf(value: unknown, copies: { weight: number }): (() => unknown) | null {
   if (typeof value !== 'object' || value === null) return null;
-  if (ArrayBuffer.isView(value) || types.isDate(value)) return () => copyData(value, 'result');
+  if (ArrayBuffer.isView(value) || types.isDate(value)) {
+    copies.weight += weightOfCopy(value);
+    return () => copyData(value, 'result');
+  }
   const copiers: (readonly [name: string, copy: () => unknown])[] = [];
   for (const name of Object.keys(value)) {
-    const copier = copierOf(Reflect.get(value, name));
+    const copier = copierOf(Reflect.get(value, name), copies);
     if (copier !== null) copiers.push([name, copier]);
   }
   if (copiers.length === 0) {
     Object.freeze(value);
     return null;
   }
+  copies.weight += weightOfCopy(value);
   return () => {
     const copy = Array.isArray(value) ? [...value] : shallowCopyOf(value);
     for (const [name, copier] of copiers) Reflect.set(copy, name, copier());

@@ -5,6 +5,8 @@ import { type SortedRange, sortedRange } from './range-index.ts';
 
 /** The way to a subscriber's reader: a client's connection, or a subscription in this process. */
 export interface Outlet {
+  /** The name in the client's credential, if it has one. */
+  readonly caller?: string | undefined;
   /** Called at the end of an event-loop turn, with the subscribers that have something to `take`. */
   deliver(subscribers: readonly Subscriber[]): void;
   /** Called after the replica has removed the subscriber, unless its reader asked for that. */

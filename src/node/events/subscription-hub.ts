@@ -3,6 +3,7 @@ import type { SubscriptionRequest } from '../../common/subscriptions/buffered-su
 import { Compacted } from '../../common/subscriptions/cursor-errors.ts';
 import { describeStarting, describeStuck } from '../../common/subscriptions/describe-unserved.ts';
 import { ReaderTurns } from '../../common/subscriptions/reader-turns.ts';
+import { CallerHoldings, overShareText } from '../../platform/caller-holdings.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { Pacer, SLICE_MS, Slices } from '../../platform/slices.ts';
 import type { ReplicaHandle } from '../base/replica-handle.ts';
@@ -48,8 +49,8 @@ export class SubscriptionHub {
   readonly #slices: Slices;
   /** Paces what happens to all subscribers at once. */
   readonly #pacer: Pacer;
-  /** The number of subscribers that are waiting for their removal. */
-  #ending = 0;
+  /** Counts the subscribers, except those that are waiting for their removal. */
+  readonly #open = new CallerHoldings();
   readonly #toDeliver = new Map<Outlet, Subscriber[]>();
   readonly #listeners = new Set<() => void>();
   #hasLeader = false;
@@ -67,7 +68,7 @@ export class SubscriptionHub {
   }
 
   get size(): number {
-    return this.#subscribers.size - this.#ending;
+    return this.#open.used;
   }
 
   /** The number of subscriptions that wait for credit or are catching up. */
@@ -132,8 +133,10 @@ export class SubscriptionHub {
   /** Stops the events of open subscribers now. Then fails them, or removes them if `error` is null, a few per turn. */
   endAll(subscribers: Iterable<Subscriber>, error: Error | null): void {
     const ending = [...subscribers].filter(({ isEnding }) => !isEnding);
-    for (const subscriber of ending) subscriber.isEnding = true;
-    this.#ending += ending.length;
+    for (const subscriber of ending) {
+      subscriber.isEnding = true;
+      if (this.#subscribers.has(subscriber)) this.#open.add(subscriber.outlet.caller, -1);
+    }
     this.#pacer.runEach(ending, (one) => (error === null ? this.remove(one) : this.fail(one, error)));
   }
 
@@ -159,10 +162,14 @@ export class SubscriptionHub {
         `stream: the state machine declares no stream ${name} in its \`events\` hook`,
       ]);
     }
-    if (this.size >= this.sizeMax) {
-      const why = `this replica already serves ${this.size} subscriptions; close some, or raise subscriptionsMax`;
-      throw new Overloaded('subscriptions', why);
+    const isFull = this.size >= this.sizeMax;
+    if (isFull || this.#open.isOverShare(outlet.caller, this.sizeMax)) {
+      const why = isFull
+        ? `this replica already serves ${this.size} subscriptions`
+        : overShareText(outlet.caller, 'subscriptions');
+      throw new Overloaded('subscriptions', `${why}; close some, or raise subscriptionsMax`);
     }
+    this.#open.add(outlet.caller, 1);
     const subscriber = new Subscriber(id, outlet, history, request);
     this.#subscribers.set(subscriber, null);
     return subscriber;
@@ -207,7 +214,7 @@ export class SubscriptionHub {
   remove(subscriber: Subscriber): boolean {
     const starting = this.#subscribers.get(subscriber);
     if (!this.#subscribers.delete(subscriber)) return false;
-    if (subscriber.isEnding) this.#ending -= 1;
+    if (!subscriber.isEnding) this.#open.add(subscriber.outlet.caller, -1);
     starting?.abort();
     this.#toVisit.delete(subscriber);
     const feed = this.#feeds.get(subscriber.history);

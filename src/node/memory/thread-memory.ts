@@ -7,6 +7,8 @@ import {
   STATES_SHARE,
   WATCHES_SHARE,
 } from '../../common/memory-factors.ts';
+import { heldValuesOf } from '../../common/watches/held-values.ts';
+import { CallerHoldings } from '../../platform/caller-holdings.ts';
 import type { Heap } from '../../platform/heap.ts';
 
 /** The memory of one group's state, in bytes. */
@@ -23,11 +25,12 @@ const EMPTY: GroupMemory = { size: 0, doubled: 0 };
  * needs that copy only while it migrates a group, and only one large group has a migration slot at a time.
  */
 export class ThreadMemory {
+  /** The memory that the replicas of this thread keep for watches. */
+  readonly watched = new CallerHoldings();
   readonly #heapBytes: () => number;
   readonly #groups = new Map<object, GroupMemory>();
   /** The sum of the sizes, with their doubled parts. */
   #usedBytes = 0;
-  #watchedBytes = 0;
   /** The group that needs the largest reserve. It is undefined if that group has shrunk, until it is next needed. */
   #largest: object | undefined;
   /** The size of the entries in each draft that has any, and their sum. */
@@ -56,10 +59,8 @@ export class ThreadMemory {
     return Math.max(share / Math.max(1, this.#groups.size), share - othersBytes);
   }
 
-  /** Counts a change in the memory of a replica's watches. Returns the share of their limit that those of the thread now take. */
-  addWatched(bytes: number): number {
-    this.#watchedBytes += bytes;
-    return this.#watchedBytes / (WATCHES_SHARE * this.roomBytes);
+  get watchedBytesMax(): number {
+    return WATCHES_SHARE * this.roomBytes;
   }
 
   /** @param group - Any object that stands for the group. */
@@ -123,5 +124,9 @@ const threads = new WeakMap<Heap, ThreadMemory>();
 
 /** Returns the one `ThreadMemory` of a heap. Each simulated process has its own heap, so runs do not affect each other. */
 export function threadMemoryOf(heap: Heap): ThreadMemory {
-  return threads.getOrInsertComputed(heap, () => new ThreadMemory(() => heap.limit()));
+  return threads.getOrInsertComputed(heap, () => {
+    const memory = new ThreadMemory(() => heap.limit());
+    heldValuesOf(heap).statesBytes = () => memory.usedBytes;
+    return memory;
+  });
 }

@@ -13,6 +13,8 @@ export interface WatchHooks {
 }
 
 export interface WatchChannel {
+  /** The name in the client's credential, if it has one. */
+  readonly caller: string | undefined;
   readonly answers: { readonly isCongested: boolean };
   send(id: number, outcome: RequestOutcome): void;
 }
@@ -33,7 +35,7 @@ export function refusingWatches(clock: Clock): WatchHooks {
     new InvalidOptions(['only a state machine from defineStateMachine can be watched']);
   return {
     watch: (options) =>
-      new Feeds(clock, (feed) => ({
+      new Feeds(clock, null, (feed) => ({
         renew: () => feed.fail(refusal()),
         grant() {},
         release() {},

@@ -21,7 +21,8 @@ export class NodeWatches implements WatchHooks {
   }
 
   watch<Event>(options: WatchingOptions): Subscription<Event> {
-    this.#feeds ??= new Feeds(this.#node.clock, (feed) => new LocalWatch(this.#usedHub(), feed));
+    const { clock, weights } = this.#node;
+    this.#feeds ??= new Feeds(clock, weights.heap, (feed) => new LocalWatch(this.#usedHub(), feed));
     return this.#feeds.watch(options);
   }
 

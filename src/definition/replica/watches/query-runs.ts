@@ -39,13 +39,16 @@ export class QueryRuns {
    * @throws What the query throws.
    */
   renew(query: WatchedQuery, call: unknown): { readonly run: Run; readonly hasGrown: boolean } {
-    const run = this.#runs.getOrInsertComputed(this.#keyOf(call) ?? query, (key) => new SharedRun(key));
+    const run = this.#runs.getOrInsertComputed(
+      this.#keyOf(call) ?? query,
+      (key) => new SharedRun(key, query.claimant),
+    );
     if (query.run !== run) this.leave(query);
     query.run = run;
     run.queries.add(query);
     const bytesBefore = run.memoryBytes;
     if (run.number <= query.runsSeen) this.#execute(run, call);
-    this.#parts.budget.add(run.memoryBytes - bytesBefore);
+    this.#parts.budget.add(run.claimant, run.memoryBytes - bytesBefore);
     query.runsSeen = run.number;
     query.isStale = run.isStale;
     return { run, hasGrown: run.memoryBytes > bytesBefore };
@@ -55,7 +58,7 @@ export class QueryRuns {
     const { run } = query;
     query.run = null;
     if (run === null || !run.queries.delete(query) || run.queries.size > 0) return;
-    this.#parts.budget.add(-run.memoryBytes);
+    this.#parts.budget.add(run.claimant, -run.memoryBytes);
     run.release();
     this.#runs.delete(run.key);
   }

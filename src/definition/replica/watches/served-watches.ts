@@ -26,6 +26,10 @@ export class ServedWatches implements ChannelWatches, WatchOutlet {
     });
   }
 
+  get caller(): string | undefined {
+    return this.#channel.caller;
+  }
+
   watch(id: number, request: WatchRequest): void {
     if (this.#watchers.has(id)) throw new MalformedFrame(`the watch id ${id} is already in use`);
     try {

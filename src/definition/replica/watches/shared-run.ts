@@ -1,5 +1,6 @@
 import { digestIn } from '../../../common/watches/protocol.ts';
 import type { ReadSet } from '../../tables/readers.ts';
+import type { Claimant } from './watch-budget.ts';
 
 type Reads = Pick<ReadSet, 'memoryBytes' | 'release'>;
 
@@ -7,6 +8,8 @@ type Reads = Pick<ReadSet, 'memoryBytes' | 'release'>;
 export class SharedRun<Query> {
   /** A digest of the name and the input, or the one query that may use this run. */
   readonly key: string | Query;
+  /** The run's memory counts for the claimant of its first query. Different callers share no run. */
+  readonly claimant: Claimant;
   readonly queries = new Set<Query>();
   /** The message of the result, or null before the first run. */
   result: Uint8Array | null = null;
@@ -18,7 +21,8 @@ export class SharedRun<Query> {
   durationMs = 0;
   #reads: Reads | null = null;
 
-  constructor(key: string | Query) {
+  constructor(key: string | Query, claimant: Claimant) {
+    this.claimant = claimant;
     this.key = key;
   }
 

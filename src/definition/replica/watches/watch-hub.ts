@@ -92,14 +92,11 @@ export class WatchHub {
     const obstacle = replica.isClosing ? new Closed(replica.stopped ?? null) : this.#obstacle();
     if (obstacle !== null) throw obstacle;
     const key = keyOfCall(request.call);
-    const claimant = { isOfStream: isOfStream(key) };
-    this.budget.add(WATCHER_BYTES + key.length);
-    const refusal = this.budget.refusalOfCount(claimant, this.size) ?? this.budget.refusalOfBytes(claimant);
-    if (refusal !== null) {
-      this.budget.add(-WATCHER_BYTES - key.length);
-      throw refusal;
-    }
-    const watcher = new Watcher(id, outlet, key, request);
+    const claimant = isOfStream(key)
+      ? { isOfStream: true, caller: undefined }
+      : { isOfStream: false, caller: outlet.caller };
+    this.budget.admit(claimant, WATCHER_BYTES + key.length);
+    const watcher = new Watcher(id, outlet, key, claimant, request);
     this.#watchers.add(watcher);
     this.#arrived.add(watcher);
     this.#stopListening ??= subscriptions.listen(() => this.#onReplicaChanged());
@@ -126,7 +123,7 @@ export class WatchHub {
     watcher.query = null;
     this.#arrived.delete(watcher);
     this.#due.delete(watcher);
-    this.budget.add(-WATCHER_BYTES - watcher.key.length);
+    this.budget.release(watcher.claimant, WATCHER_BYTES + watcher.key.length);
     query?.watchers.delete(watcher);
     if (query?.watchers.size === 0) this.#drop(query);
     if (this.size > 0) return true;
@@ -218,7 +215,7 @@ export class WatchHub {
   }
 
   #attach(watcher: Watcher): WatchedQuery {
-    const query = this.#queries.get(watcher.key) ?? new WatchedQuery(watcher.key);
+    const query = this.#queries.get(watcher.key) ?? new WatchedQuery(watcher);
     this.#queries.set(query.key, query);
     query.watchers.add(watcher);
     query.runsSeen = this.runs.count;
@@ -286,7 +283,10 @@ export class WatchHub {
   }
 
   #failWithoutRoom(queries: Iterable<WatchedQuery>): void {
-    const refusals = Array.from(queries, (query) => [query, this.budget.refusalOfBytes(query)] as const);
+    const refusals = Array.from(
+      queries,
+      (query) => [query, this.budget.refusalOfBytes(query.claimant)] as const,
+    );
     for (const [query, refusal] of refusals) if (refusal !== null) this.#fail(query, refusal, false);
   }
 

@@ -1,9 +1,11 @@
 import type { WatchRequest } from '../../../common/watches/protocol.ts';
-import { isOfStream } from '../../envelope.ts';
 import type { SharedRun } from './shared-run.ts';
+import type { Claimant } from './watch-budget.ts';
 
 /** Receives the messages of watches, for one client or for the node's own process. */
 export interface WatchOutlet {
+  /** The name in the client's credential, if it has one. */
+  readonly caller?: string | undefined;
   /** Returns true if the outlet has no room. It then calls `WatchHub.resume` for the watcher later. */
   postpones(watcher: Watcher): boolean;
   send(watcher: Watcher, message: Uint8Array): void;
@@ -17,6 +19,7 @@ export class Watcher {
   readonly outlet: WatchOutlet;
   /** See `keyOfCall`. */
   readonly key: string;
+  readonly claimant: Claimant;
   known: string | null;
   /** Whether the caller waits for a first value, which must come from a run after its linearizable read. */
   needsNewRun: boolean;
@@ -28,7 +31,9 @@ export class Watcher {
   /** Null until the watcher has passed its linearizable read. */
   query: WatchedQuery | null = null;
 
-  constructor(id: number, outlet: WatchOutlet, key: string, { known, isFresh, hasCredit }: WatchRequest) {
+  constructor(id: number, outlet: WatchOutlet, key: string, claimant: Claimant, request: WatchRequest) {
+    const { known, isFresh, hasCredit } = request;
+    this.claimant = claimant;
     this.id = id;
     this.outlet = outlet;
     this.key = key;
@@ -49,7 +54,8 @@ export class Watcher {
 /** One query with the input that its callers have sent. Its schema runs for each new result, because a default may be the date. */
 export class WatchedQuery {
   readonly key: string;
-  readonly isOfStream: boolean;
+  /** That of its first watcher. A call names its caller, and says whether it is of a stream, so the others have an equal one. */
+  readonly claimant: Claimant;
   readonly watchers = new Set<Watcher>();
   /** The run that holds the latest result, or null before the first. */
   run: SharedRun<WatchedQuery> | null = null;
@@ -64,9 +70,9 @@ export class WatchedQuery {
   isPreparing = false;
   preparedCall: unknown = null;
 
-  constructor(key: string) {
+  constructor({ key, claimant }: Watcher) {
     this.key = key;
-    this.isOfStream = isOfStream(key);
+    this.claimant = claimant;
   }
 
   get digest(): string | null {
