@@ -14,6 +14,14 @@ export interface Heap {
   limit(): number;
   /** Collects all garbage, which blocks the thread for seconds if the heap is large. A simulated heap has no garbage. */
   collect?(): void;
+  /** Notes the full garbage collections of this thread, until the result is closed. A simulated heap has none. */
+  watchCollections?(): CollectionWatch;
+}
+
+export interface CollectionWatch {
+  /** Resolves with the time for which full collections have blocked this thread in the `forMs` before this call. */
+  pausedMsWithin(forMs: number): Promise<number>;
+  close(): void;
 }
 
 /** The key under which the `platform` option of a simulated process holds its `Heap`. */

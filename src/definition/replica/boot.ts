@@ -6,6 +6,7 @@ import { loggedCall } from '../envelope.ts';
 import type { DefinedHooks } from '../internals.ts';
 import type { EvaluationHooks } from '../writes/evaluation.ts';
 import { DefinitionWarnings } from './definition-warnings.ts';
+import type { SlowRuns } from './slow-runs.ts';
 import { CommitAnnouncer } from './watches/commit-announcer.ts';
 import { Evaluator } from './writes/evaluator.ts';
 import { HandlerReports } from './writes/handler-reports.ts';
@@ -21,12 +22,13 @@ export function startBoot(
   node: PluginNode,
   boot: PluginBoot,
   notices: SlowHandlerNotices,
+  slowRuns: SlowRuns,
 ): RunningPlugin {
   const { core, clock, actions } = boot;
   const { counts } = defined;
   const replayed = loggingCalls(boot.stamps ?? core, () => counts.onLeading(core.state.hardState.term));
   const { stage, services } = defined.evaluation
-    ? startHandlers(defined.evaluation, node, boot, { replayed, notices, counts })
+    ? startHandlers(defined.evaluation, node, boot, { replayed, notices, slowRuns, counts })
     : { stage: replayed, services: [notices] };
   const announcer = new CommitAnnouncer(core.state, clock, actions.input);
   return {
@@ -44,13 +46,19 @@ function startHandlers(
   {
     replayed,
     notices,
+    slowRuns,
     counts,
-  }: { readonly replayed: Appender; readonly notices: SlowHandlerNotices; readonly counts: CallCounts },
+  }: {
+    readonly replayed: Appender;
+    readonly notices: SlowHandlerNotices;
+    readonly slowRuns: SlowRuns;
+    readonly counts: CallCounts;
+  },
 ): RunningPlugin & { stage: Appender } {
   const { core, agreement } = boot;
   const { instruments, timed, queue } = node;
   const { state } = core;
-  const reports = new HandlerReports({ instruments, timed, notices, counts }, boot);
+  const reports = new HandlerReports({ instruments, timed, notices, slowRuns, counts }, boot);
   const evaluator = new Evaluator(hooks, node, { ...boot, reports, replayed });
   const shares = new MemberShares({ evaluator, agreement, queue }, boot);
   // The leader's handlers delay every step of a commit. Without a margin, the calls that are served under overload time out too.

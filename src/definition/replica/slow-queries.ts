@@ -1,7 +1,7 @@
 import type { QueryContext } from '../../node/base/state-machine.ts';
 import type { PluginNode } from '../../node/runtime/plugin.ts';
 import type { DefinedHooks } from '../internals.ts';
-import { REPEAT_MS, slowHandlerMs } from './writes/handler-reports.ts';
+import { REPEAT_MS, type SlowRuns, slowHandlerMs } from './slow-runs.ts';
 
 /** The earlier runs of one query. */
 interface History {
@@ -12,7 +12,7 @@ interface History {
 }
 
 /**
- * A garbage collection or a busy machine can delay any query. So if a query has read as many rows quickly before, it is reported
+ * A busy machine can delay any query. So if a query has read as many rows quickly before, it is reported
  * only when it is slow twice within this time.
  */
 const RECURRENCE_MS = 60_000;
@@ -26,6 +26,7 @@ export function reportingSlowQueries<Query, Answer>(
   stateMachine: { query(query: Query, context?: QueryContext): Answer },
   { plan, database }: DefinedHooks,
   node: () => Pick<PluginNode, 'clock' | 'settings' | 'emit'>,
+  slowRuns: () => SlowRuns,
   onBlocked: (forMs: number) => void,
 ): (query: Query, context?: QueryContext) => Answer {
   const histories = new Map<string, History>();
@@ -40,8 +41,7 @@ export function reportingSlowQueries<Query, Answer>(
     const message =
       `the query ${handler} blocked this replica for ${Math.round(forMs)} ms, and read ${rowsRead} rows. ` +
       'Other calls wait meanwhile, and a longer run can cause an election. Let it use an index, or read its rows in pages';
-    // A listener must not run between two reads of one state.
-    clock.endOfTurn(() => emit('handler-slow', { handler, forMs, rowsRead, rowsWritten: 0, message }));
+    emit('handler-slow', { handler, forMs, rowsRead, rowsWritten: 0, message });
   };
 
   const onRun = (handler: string, forMs: number, rowsRead: number): void => {
@@ -50,7 +50,7 @@ export function reportingSlowQueries<Query, Answer>(
     const { raft } = node().settings;
     const slowMs = slowHandlerMs(raft);
     if (forMs > raft.electionTimeoutMinMs) onBlocked(forMs);
-    if (forMs > slowMs) onSlow(handler, history, forMs, rowsRead);
+    if (forMs > slowMs) slowRuns().judge(handler, forMs, () => onSlow(handler, history, forMs, rowsRead));
     else if (forMs < slowMs / 2) history.quickRowsMax = Math.max(history.quickRowsMax, rowsRead);
   };
 

@@ -57,6 +57,7 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
     );
   } else if (
     name === 'handler-slow' ||
+    name === 'gc-pause' ||
     name === 'task-died' ||
     name === 'definition-warning' ||
     name === 'short-of-memory'

@@ -3,6 +3,7 @@ import { getHeapSpaceStatistics, getHeapStatistics, queryObjects } from 'node:v8
 import { resourceLimits } from 'node:worker_threads';
 import { type Heap, type HeapUsage, simulatedHeap } from '../heap.ts';
 import { cgroupMemoryLimit } from './node-cgroup.ts';
+import { watchCollections } from './node-collections.ts';
 import { configFileOptions } from './node-config-file.ts';
 
 const MIB = 2 ** 20;
@@ -15,7 +16,7 @@ const SEMISPACE_MIB_MAX = 64;
 let oldGenerationBytes: number | undefined;
 let container = { limit: 0, readAt: Number.NEGATIVE_INFINITY };
 
-export const nodeHeap: Heap = { limit, usage, collect };
+export const nodeHeap: Heap = { limit, usage, collect, watchCollections };
 
 /**
  * Returns the heap that belongs to a `platform` option. A simulation must not depend on the real heap, so a platform with a

@@ -4,23 +4,17 @@ import type { TimerRefused } from '../../../node/base/timed-hooks.ts';
 import type { PluginBoot, PluginNode } from '../../../node/runtime/plugin.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import type { Position } from '../../../raft/log/entry.ts';
-import type { RaftOptions } from '../../../raft/options.ts';
 import type { CallCounts } from '../../call-counts.ts';
 import type { FailedAttempt } from '../../queues/failed-attempts.ts';
 import type { Evaluated } from '../../writes/evaluation.ts';
+import { REPEAT_MS, type SlowRuns, slowHandlerMs } from '../slow-runs.ts';
 import type { SlowHandlerNotices } from './slow-handler-notices.ts';
 
 type ReportParts = Pick<PluginNode, 'instruments' | 'timed'> & {
   readonly notices: SlowHandlerNotices;
+  readonly slowRuns: SlowRuns;
   readonly counts: CallCounts;
 };
-
-/** A handler can fail at the rate of its calls, so it causes one event of each kind in this time. */
-export const REPEAT_MS = 1000;
-
-export function slowHandlerMs({ electionTimeoutMinMs }: RaftOptions): number {
-  return electionTimeoutMinMs / 4;
-}
 
 /** Times the leader's handlers, and reports those that fail or are slow, and the tasks that fail. */
 export class HandlerReports implements BootService {
@@ -103,16 +97,23 @@ export class HandlerReports implements BootService {
       `the handler ${handler} blocked the leader for ${Math.round(forMs)} ms, read ${rowsRead} rows and wrote ${rowsWritten}. ` +
       'A longer run can cause an election, which discards that run. Divide the work into smaller calls or steps of a timer';
     this.#parts.notices.onBlocked(forMs);
-    this.#report(`slow ${handler}`, () =>
-      this.#actions.emit('handler-slow', { handler, forMs, rowsRead, rowsWritten, message }),
-    );
+    this.#parts.slowRuns.judge(handler, forMs, () => {
+      if (this.#mayReport(`slow ${handler}`))
+        this.#actions.emit('handler-slow', { handler, forMs, rowsRead, rowsWritten, message });
+    });
   }
 
   #report(subject: string, emit: () => void): void {
-    const now = this.#clock.now();
-    if (Math.abs(now - (this.#reportedAt.get(subject) ?? Number.NEGATIVE_INFINITY)) < REPEAT_MS) return;
-    this.#reportedAt.set(subject, now);
+    if (!this.#mayReport(subject)) return;
     this.#unsent.push(emit);
     this.#actions.schedule(this);
+  }
+
+  /** If this returns true, the subject counts as reported. */
+  #mayReport(subject: string): boolean {
+    const now = this.#clock.now();
+    if (Math.abs(now - (this.#reportedAt.get(subject) ?? Number.NEGATIVE_INFINITY)) < REPEAT_MS) return false;
+    this.#reportedAt.set(subject, now);
+    return true;
   }
 }
