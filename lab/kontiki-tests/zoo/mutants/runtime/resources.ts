@@ -57,7 +57,7 @@ export const resourceMutants: readonly Mutant[] = [
     description: 'A replica accepts more client connections than `clientConnectionsMax`.',
     source: 'docs/reference/bounds.md',
     file: 'src/transport/tcp/inbound.js',
-    edits: [{ find: 'this.#owner.clientsFull();', plant: 'null;' }],
+    edits: [{ find: 'this.#context.room.refusalOfConnection(this.#named?.name);', plant: 'null;' }],
   },
   {
     name: 'large-answer-disconnects-its-client',
