@@ -31,7 +31,10 @@ it.each([
   play(
     async (cluster, as) => {
       const greedy = await as('greedy', ALL);
+      const reported = [];
+      cluster.leader.on('call-refused', (event) => reported.push(event));
       expect(await fill(on(greedy))).toEqual([36, refusalOf('greedy')]);
+      expect(reported).toEqual([{ caller: 'greedy', message: refusalOf('greedy') }]);
       const again = await as('greedy', ALL);
       expect(await fill(on(again))).toEqual([0, refusalOf('greedy')]);
       const shop = await as('shop', ALL);

@@ -17,6 +17,8 @@ export interface WatchChannel {
   readonly caller: string | undefined;
   readonly answers: { readonly isCongested: boolean };
   send(id: number, outcome: RequestOutcome): void;
+  /** Called when a limit has refused or ended a watch. */
+  onOverloaded(error: Error): void;
 }
 
 /** The watches of one client's channel. An unknown id is ignored, because its message may have crossed the end of the watch. */

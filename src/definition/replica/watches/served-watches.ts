@@ -1,5 +1,5 @@
 import { failed } from '../../../common/client-protocol/client-answer.ts';
-import { NotLeader } from '../../../common/errors.ts';
+import { NotLeader, Overloaded } from '../../../common/errors.ts';
 import type { WatchRequest } from '../../../common/watches/protocol.ts';
 import { queryFailure } from '../../../node/reads/query-failure.ts';
 import type { ChannelWatches, WatchChannel } from '../../../node/reads/watch-hooks.ts';
@@ -36,6 +36,7 @@ export class ServedWatches implements ChannelWatches, WatchOutlet {
       if (this.#hub.subscriptions.isCutOff) throw this.#noLeader;
       this.#watchers.set(id, this.#hub.add(id, this, request));
     } catch (error) {
+      if (error instanceof Overloaded) this.#channel.onOverloaded(error);
       this.#channel.send(id, failed(error));
     }
   }
@@ -78,6 +79,7 @@ export class ServedWatches implements ChannelWatches, WatchOutlet {
   onFailed(watcher: Watcher, error: unknown, isThrown: boolean): void {
     if (!this.#watchers.has(watcher.id)) return;
     this.#forget(watcher);
+    if (!isThrown && error instanceof Overloaded) this.#channel.onOverloaded(error);
     this.#channel.send(watcher.id, isThrown ? queryFailure(error) : failed(error));
   }
 
