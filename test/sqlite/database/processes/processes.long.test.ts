@@ -69,12 +69,18 @@ it('the children need no temporary folder, ignore a preload, and keep their file
 });
 
 it('the children inherit all variables but those of the secret', async () => {
-  const variables = { KONTIKI_SECRET: 'one', KONTIKI_CLUSTER_SECRET: 'two', DRIVER_SETTING: 'three' };
+  const variables = {
+    KONTIKI_SECRET: 'one',
+    KONTIKI_CLUSTER_SECRET: 'two',
+    DRIVER_SETTING: 'three',
+    KONTIKI_TOKEN_SECRET: 'four',
+    KONTIKI_SECRET_PEPPER: 'five',
+  };
   for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
   const inherited = `() => ${JSON.stringify(Object.keys(variables))}.map((name) => process.env[name]).join()`;
   const db = (await sqlCluster({ migrations, driver: driverWith({ inherited }) })).client(0, patient);
   await db.execute('INSERT INTO t VALUES (1, inherited())');
-  expect(await valuesOf(db, 'SELECT v, inherited() FROM t')).toEqual([[',,three', ',,three']]);
+  expect(await valuesOf(db, 'SELECT v, inherited() FROM t')).toEqual([Array(2).fill(',,three,four,five')]);
 });
 
 it('calls fail while no process can start, and work again afterwards', async () => {
