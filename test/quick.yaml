@@ -215,6 +215,7 @@ sqlite:
     - test/sqlite/array-statement.test.ts
     - test/sqlite/migrations.test.ts
     - test/sqlite/migrations/comparison.test.ts
+    - test/sqlite/migrations/edit-effect.test.ts
     - test/sqlite/migrations/folders.test.ts
     - test/sqlite/node.test.ts
     - test/sqlite/scripts.test.ts
