@@ -1,31 +1,16 @@
-import { createRequire } from 'node:module';
 import { isDeepStrictEqual } from 'node:util';
 import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
 import { Packr } from 'msgpackr';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { logCodec, msgpackCodec, userCodec } from '../../../src/common/codec/command-codec.ts';
 import { isPackedBytes } from '../../../src/common/codec/value-packer.ts';
 import { ValueRefused } from '../../../src/index.ts';
+import { packedBy, recorded, valueFrom } from '../../fixtures/msgpackr-2.1.3/cases.mjs';
 import { thrownBy } from '../../support/failures.ts';
 
 const codec = msgpackCodec<unknown>();
-/** The msgpackr options of 0.1.0-1, which may run as a follower of the current one. */
-const options = { useRecords: false, moreTypes: true, copyBuffers: true };
-const release0_1_0_1 = new Packr(options);
-/** 0.1.0-1's codec without msgpackr's optional native addon, from a second copy of the module. */
-const release0_1_0_1WithoutNative = (() => {
-  const require = createRequire(import.meta.url);
-  const path = require.resolve('msgpackr');
-  // Test files share a process, so an earlier one may have cached a copy with the addon. A later one must not get this copy.
-  delete require.cache[path];
-  vi.stubEnv('MSGPACKR_NATIVE_ACCELERATION_DISABLED', 'true');
-  const plain: typeof import('msgpackr') = require(path);
-  vi.unstubAllEnvs();
-  delete require.cache[path];
-  expect(plain.isNativeAccelerationEnabled).toBe(false);
-  return new plain.Packr(options);
-})();
+const msgpackr = new Packr({ useRecords: false, moreTypes: true, copyBuffers: true });
 
 const anything = fc.anything({
   withBigInt: true,
@@ -56,7 +41,7 @@ function nested(levels: number, wrap: (value: unknown) => unknown): unknown {
 }
 
 describe('the default codec for commands', () => {
-  it('round-trips every value that it accepts, and the codec of 0.1.0-1 decodes the same value', async () => {
+  it('round-trips every value that it accepts, and msgpackr decodes the same value', async () => {
     let taken = 0;
     await fc.assert(
       fc.property(anything, (value) => {
@@ -64,27 +49,19 @@ describe('the default codec for commands', () => {
         if (bytes === null) return;
         taken += 1;
         expect(codec.decode(bytes)).toStrictEqual(value);
-        expect(release0_1_0_1.unpack(new Uint8Array(bytes))).toStrictEqual(value);
-        expect(release0_1_0_1WithoutNative.unpack(new Uint8Array(bytes))).toStrictEqual(value);
+        expect(msgpackr.unpack(new Uint8Array(bytes))).toStrictEqual(value);
       }),
       { seed: 3, numRuns: 2_000 },
     );
     expect(taken).toBeGreaterThan(500);
   });
 
-  it('produces the same bytes as 0.1.0-1, so that replicas of both releases cache identical results', async () => {
-    let compared = 0;
-    await fc.assert(
-      fc.property(anything, (value) => {
-        const bytes = encoded(value);
-        // 0.1.0-1 encoded -0 as 0.
-        if (bytes === null || Buffer.from(bytes).includes('cb8000000000000000', 'hex')) return;
-        expect(release0_1_0_1.pack(value).equals(bytes)).toBe(true);
-        compared += 1;
-      }),
-      { seed: 5, numRuns: 2_000 },
-    );
-    expect(compared).toBeGreaterThan(500);
+  it('produces the bytes of msgpackr 2.1.3, so that results replay as earlier releases stored them', () => {
+    for (const [source, bytes] of recorded('commands'))
+      expect(
+        packedBy(() => codec.encode(valueFrom(source))),
+        source,
+      ).toBe(bytes);
   });
 
   it.each([
@@ -97,11 +74,10 @@ describe('the default codec for commands', () => {
     [new Uint8Array([1, 2, 3]).buffer],
     ['é'.repeat(70_000)],
     [`\uFEFF${'a'.repeat(61)}`],
-  ])('round-trips edge-case value number %#, and the codec of 0.1.0-1 decodes the same value', (value) => {
+  ])('round-trips edge-case value number %#, and msgpackr decodes the same value', (value) => {
     const bytes = codec.encode(value);
     expect(codec.decode(bytes)).toStrictEqual(value);
-    expect(release0_1_0_1.unpack(bytes)).toStrictEqual(value);
-    expect(release0_1_0_1WithoutNative.unpack(bytes)).toStrictEqual(value);
+    expect(msgpackr.unpack(bytes)).toStrictEqual(value);
   });
 
   it('replaces lone surrogates, as produced by slicing user input, with U+FFFD', () => {
@@ -115,7 +91,7 @@ describe('the default codec for commands', () => {
     const bytes = codec.encode(value);
     // `isDeepStrictEqual` is faster than the matcher on values this large.
     expect(isDeepStrictEqual(codec.decode(bytes), value)).toBe(true);
-    expect(isDeepStrictEqual(release0_1_0_1.unpack(bytes), value)).toBe(true);
+    expect(isDeepStrictEqual(msgpackr.unpack(bytes), value)).toBe(true);
   });
 
   it('decodes an encoded Buffer as a Buffer, even if the encoded bytes are passed in a plain Uint8Array', () => {
@@ -321,7 +297,7 @@ describe('a Uint8Array that the default codec encoded as the top-level value', (
       const packed = codec.encode(bytes);
       const given = codec.decode(packed) as Uint8Array;
       expect(isDeepStrictEqual(given, bytes)).toBe(true);
-      expect(isDeepStrictEqual(given, release0_1_0_1.unpack(new Uint8Array(packed)))).toBe(true);
+      expect(isDeepStrictEqual(given, msgpackr.unpack(new Uint8Array(packed)))).toBe(true);
       expect(given.buffer.byteLength).toBe(length);
     },
   );
