@@ -10,8 +10,8 @@ import type { Index, Position, Term } from '../raft/log/entry.ts';
 import type { Outcome } from './envelope.ts';
 import { LEASE_CALL } from './leases/protocol.ts';
 import type { Plan } from './plan.ts';
-import type { FailedAttempt } from './queues/failed-attempts.ts';
 import { addressIn } from './queues/protocol.ts';
+import { type QueueChanges, TASK_STATES, type TaskChange } from './queues/task-changes.ts';
 
 /** A command is `repeated` if the record of its idempotency key has answered it, so that no handler ran. */
 export type CallOutcome = 'ok' | 'refused' | 'failed' | 'repeated';
@@ -75,12 +75,13 @@ export class CallCounts {
   #countedIndex: Index = 0;
   /** With `replicate: 'writes'`, the commands that have run in `#ledTerm`, and are not applied yet. */
   readonly #evaluated = new Map<Index, readonly [name: string, outcome: CallOutcome]>();
-  /** Every declared queue has its series from the start, so that `increase` sees the first failure. */
-  readonly #attempts: ReadonlyMap<string, { failed: number; dead: number }>;
+  /** Every declared queue has its series from the start, so that `increase` sees the first change. */
+  readonly #tasks: ReadonlyMap<string, Record<TaskChange, number>>;
 
   constructor(plan: Plan) {
     const { commands, queries, queues } = plan;
-    this.#attempts = new Map(queues.keys().map((name) => [name, { failed: 0, dead: 0 }]));
+    const none = { waiting: 0, running: 0, dead: 0, succeeded: 0, deleted: 0, failed: 0 };
+    this.#tasks = new Map(queues.keys().map((name) => [name, { ...none }]));
     this.#commands = new Tallies(commands, plan, { ok: 0, refused: 0, failed: 0, repeated: 0 });
     this.#queries = new Tallies(queries, plan, { ok: 0, refused: 0, failed: 0 });
   }
@@ -120,12 +121,10 @@ export class CallCounts {
     this.#queries.add(Object(call)[1], outcome);
   }
 
-  /** Called when the leader has run a handler that records the failure. */
-  onAttemptFailed({ queue, isDead }: FailedAttempt): void {
-    const counts = this.#attempts.get(queue);
-    if (counts === undefined) return;
-    counts.failed += 1;
-    if (isDead) counts.dead += 1;
+  /** Called when the leader has run the handler that makes the changes. */
+  onQueueChanged({ queue, counts }: QueueChanges): void {
+    const totals = this.#tasks.get(queue) as Record<TaskChange, number>;
+    for (const change in counts) totals[change as TaskChange] += counts[change as TaskChange] ?? 0;
   }
 
   /** Returns the name under which metrics and events show a command. */
@@ -135,8 +134,11 @@ export class CallCounts {
 
   metrics(): Partial<PluginMetrics> {
     const ofQueues = (kind: 'failed' | 'dead'): MetricSample<'queue'>[] =>
-      [...this.#attempts].map(([queue, counts]) => ({ labels: { queue }, value: counts[kind] }));
+      [...this.#tasks].map(([queue, counts]) => ({ labels: { queue }, value: counts[kind] }));
     return {
+      raft_definition_task_changes_total: [...this.#tasks].flatMap(([queue, counts]) =>
+        TASK_STATES.map((state) => ({ labels: { queue, state }, value: counts[state] })),
+      ),
       raft_definition_task_failures_total: ofQueues('failed'),
       raft_definition_task_deaths_total: ofQueues('dead'),
       raft_definition_commands_total: this.#commands.samples('command'),

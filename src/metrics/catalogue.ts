@@ -233,6 +233,12 @@ export const metricCatalogue = {
     labels: ['queue'],
     help: "How long a queue's oldest due task has waited since it became due, or 0 if no task is due.",
   },
+  raft_definition_task_changes_total: {
+    kind: 'counter',
+    unit: 'count',
+    labels: ['queue', 'state'],
+    help: 'Number of times that a task became waiting, running, dead, succeeded or deleted while this replica led.',
+  },
   raft_definition_task_failures_total: {
     kind: 'counter',
     unit: 'count',

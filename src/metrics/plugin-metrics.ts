@@ -9,6 +9,7 @@ export const pluginMetricDefaults: PluginMetrics = {
   raft_definition_queries_total: [],
   raft_definition_tasks: [],
   raft_definition_oldest_due_task_seconds: [],
+  raft_definition_task_changes_total: [],
   raft_definition_task_failures_total: [],
   raft_definition_task_deaths_total: [],
   raft_watches: 0,

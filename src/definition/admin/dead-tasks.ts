@@ -3,12 +3,10 @@
 // dead, or has died again with a token above `tokenMax`.
 import { spellingHint } from '../../common/did-you-mean.ts';
 import { CommandRefused, InvalidOptions } from '../../common/errors.ts';
-import type { Handlers } from '../handlers.ts';
+import { add } from '../queues/queue-methods.ts';
 import { describeDead } from '../queues/queue-status.ts';
-import { flawOf, type TaskRow } from '../queues/task-row.ts';
+import { claimOf, decodeTask, flawOf, type TaskRow } from '../queues/task-row.ts';
 import type { TaskTable } from '../queues/task-table.ts';
-import { found } from '../queues/waiting-tasks.ts';
-import type { Encoded } from '../tables/row-writer.ts';
 import { PREFIX_END, sortKey } from '../tables/sort-key.ts';
 import {
   type ChangedTasks,
@@ -19,8 +17,7 @@ import {
   type TaskSurvey,
 } from './protocol.ts';
 import { partsOf } from './selection.ts';
-
-export type Queues = Pick<Handlers, 'plan' | 'database' | 'holders'>;
+import type { Tables } from './visible-tables.ts';
 
 type Entry = readonly [entry: string, row: string];
 
@@ -39,20 +36,20 @@ export function isTaskBatch(request: object): request is TaskBatch {
 }
 
 /** Later writes do not affect the answer. @throws InvalidOptions */
-export function surveyDeadTasks(queues: Queues, selection: DeadTasks): Iterable<TaskSurvey> {
+export function surveyDeadTasks(queues: Tables, selection: DeadTasks): Iterable<TaskSurvey> {
   const index = queueOf(queues, selection).store.treeOf('state').clone();
   const entries = index.entries(...rangeOf(selection));
   return surveysOf(entries, selection, index.count(DEAD, DEAD + PREFIX_END));
 }
 
 /** Retries or deletes the matching tasks among the next dead ones. The caller is within `Database.atomically`. */
-export function changeDeadTasks(queues: Queues, batch: TaskBatch): ChangedTasks {
+export function changeDeadTasks(queues: Tables, batch: TaskBatch): ChangedTasks {
   const queue = queueOf(queues, batch);
   const entries = queue.store.treeOf('state').entries(...rangeOf(batch, batch.after));
   const { step, isLast } = stepOf(entries, Math.min(STEP.bytesMax, queue.entryBytesMax / 4));
   const counts = { changed: 0, skipped: 0 };
   for (const [entry, row] of step) {
-    const [key, { task }] = [entry.slice(DEAD.length), found(row as Encoded)];
+    const [key, task] = [entry.slice(DEAD.length), decodeTask(row)];
     if (!matches(task, batch)) continue;
     const isChanged =
       batch.action === 'delete-tasks'
@@ -64,11 +61,11 @@ export function changeDeadTasks(queues: Queues, batch: TaskBatch): ChangedTasks 
 }
 
 /** Adds the task again, with all its attempts. Returns false for a row that the queue does not take. */
-function retry({ database }: Queues, queue: TaskTable, key: string, task: TaskRow): boolean {
+function retry({ database }: Tables, queue: TaskTable, key: string, task: TaskRow): boolean {
   const { id, payload, group, state } = task;
   if (flawOf(task) !== null || state !== 'dead' || sortKey(id) !== key) return false;
   try {
-    database.atomically(() => queue.add(payload, { id, group }));
+    database.atomically(() => add(queue, payload, { id, group }));
     return true;
   } catch (error) {
     if (!(error instanceof CommandRefused)) throw error;
@@ -80,7 +77,7 @@ function retry({ database }: Queues, queue: TaskTable, key: string, task: TaskRo
 function* surveysOf(entries: Iterator<Entry>, selection: DeadTasks, dead: number): Generator<TaskSurvey> {
   const totals = { dead, examined: 0, matching: 0, tokenMax: 0 };
   const errors = new Map<string, { error: string; id: string; count: number }>();
-  const add = (task: TaskRow): void => {
+  const count = (task: TaskRow): void => {
     const described = describeDead(task);
     totals.matching += 1;
     totals.tokenMax = Math.max(totals.tokenMax, tokenOf(task));
@@ -90,8 +87,8 @@ function* surveysOf(entries: Iterator<Entry>, selection: DeadTasks, dead: number
   };
   for (;;) {
     const { step, isLast } = stepOf(entries, STEP.bytesMax);
-    const tasks = step.map(([, row]) => found(row as Encoded).task);
-    for (const task of tasks) if (matches(task, selection)) add(task);
+    const tasks = step.map(([, row]) => decodeTask(row));
+    for (const task of tasks) if (matches(task, selection)) count(task);
     totals.examined += step.length;
     if (isLast) break;
     yield { ...totals, errors: [] };
@@ -120,7 +117,7 @@ function matches(task: TaskRow, { group, error, tokenMax = Infinity }: DeadTasks
   );
 }
 
-const tokenOf = (task: TaskRow): number => (flawOf(task) === null ? (task.claim?.[0] ?? 0) : 0);
+const tokenOf = (task: TaskRow): number => (flawOf(task) === null ? (claimOf(task)?.token ?? 0) : 0);
 
 /** Returns the range of the index `state` that is left to examine. @throws InvalidOptions */
 function rangeOf({ id }: DeadTasks, after?: KeyParts): [from: string, to: string] {
@@ -134,7 +131,7 @@ function rangeOf({ id }: DeadTasks, after?: KeyParts): [from: string, to: string
 }
 
 /** @throws InvalidOptions unless this code declares the queue. */
-function queueOf({ holders: { queues } }: Queues, { table }: DeadTasks): TaskTable {
+function queueOf({ holders: { queues } }: Tables, { table }: DeadTasks): TaskTable {
   const queue = queues.get(table);
   if (queue !== undefined) return queue;
   const names = [...queues.keys()];

@@ -6,9 +6,10 @@ import { operatorRows } from '../tables/row-limits.ts';
 import { sortKey } from '../tables/sort-key.ts';
 import type { Keys } from '../tables/store.ts';
 import { refusalOfCorrection } from './corrections.ts';
-import { importedRow, importTarget, withKeyHint } from './imports.ts';
+import { type ImportTarget, importedRow, importTarget, withKeyHint } from './imports.ts';
 import { type CheckedBatch, IMPORT_ROWS_MAX, type Import } from './protocol.ts';
-import type { Tables } from './visible-tables.ts';
+import { importTask } from './task-rows.ts';
+import { scratchCopyOf, type Tables } from './visible-tables.ts';
 
 type KeyOf = (row: object) => unknown;
 
@@ -16,17 +17,21 @@ type KeyOf = (row: object) => unknown;
 export function checkImport(tables: Tables, { request, data }: OperatorCall): CheckedBatch {
   try {
     const items = operatorRows(data ?? new Uint8Array(), tables.database.shared);
-    return checkRows(importTarget(tables, (request as Import).table), items);
+    return checkRows(importTarget(scratchCopyOf(tables), (request as Import).table), items);
   } catch (error) {
     throw refusalOfCorrection(error, 'import');
   }
 }
 
 function checkRows(
-  { store, keys }: ReturnType<typeof importTarget>,
+  { store, keys, queue }: ImportTarget,
   items: ReturnType<typeof operatorRows>,
 ): CheckedBatch {
-  const indexes = Object.keys(keys.indexes).map((name) => ({ name, leftOut: 0, invalid: [] as number[] }));
+  const indexes = (queue === undefined ? Object.keys(keys.indexes) : []).map((name) => ({
+    name,
+    leftOut: 0,
+    invalid: [] as number[],
+  }));
   let refused = 0;
   let firstRefusal: CheckedBatch['firstRefusal'] = null;
   for (let position = 0; !items.isAtEnd && position < IMPORT_ROWS_MAX; position += 1) {
@@ -34,6 +39,7 @@ function checkRows(
     try {
       const row = importedRow(item, store);
       store.keyOf(row);
+      queue?.parts.database.atomically(() => importTask(queue, row));
       for (const { index, key } of indexes.map((index) => ({ index, key: keyIn(keys, index.name, row) }))) {
         if (sortKey(key) !== null) continue;
         index.leftOut += 1;

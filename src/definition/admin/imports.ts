@@ -5,18 +5,26 @@ import { CommandRefused } from '../../common/errors.ts';
 import type { OperatorCall } from '../../node/base/operator.ts';
 import type { Shortage } from '../../node/memory/memory-guard.ts';
 import { asDecodedData } from '../data.ts';
+import type { TaskTable } from '../queues/task-table.ts';
 import { invalidValue } from '../refusals.ts';
 import type { Undo } from '../tables/indexes.ts';
 import { operatorRows } from '../tables/row-limits.ts';
 import { decodeRow } from '../tables/row-reader.ts';
-import type { Encoded } from '../tables/row-writer.ts';
 import type { Keys, Store } from '../tables/store.ts';
 import { EXAMPLES_MAX, IMPORT_ROWS_MAX, type Import, type ImportedBatch, type KeyParts } from './protocol.ts';
 import { partsOf } from './selection.ts';
+import { importTask, isStoredTask } from './task-rows.ts';
 import { declarationOf, findTable, type Tables } from './visible-tables.ts';
 
 /** The name in the entry of a batch. No handler can have it. */
 export const IMPORT = '#import';
+
+export interface ImportTarget {
+  readonly store: Store;
+  readonly keys: Keys;
+  /** Undefined unless the table is a queue. */
+  readonly queue: TaskTable | undefined;
+}
 
 interface Limits {
   readonly entryBytesMax: number;
@@ -34,8 +42,7 @@ const ROW_OVERHEAD_BYTES = 16;
  */
 export function importRows(tables: Tables, { request, data }: OperatorCall, limits: Limits): ImportedBatch {
   const { database } = tables;
-  const { store, keys } = importTarget(tables, (request as Import).table);
-  const batch = new Batch(store, keys, limits);
+  const batch = new Batch(importTarget(tables, (request as Import).table), limits);
   const items = operatorRows(data ?? new Uint8Array(), database.shared);
   while (!items.isAtEnd && batch.taken < IMPORT_ROWS_MAX) {
     try {
@@ -50,11 +57,11 @@ export function importRows(tables: Tables, { request, data }: OperatorCall, limi
 }
 
 /** @throws InvalidOptions or Error unless this code declares such a table. */
-export function importTarget(tables: Tables, table: string): { readonly store: Store; readonly keys: Keys } {
+export function importTarget(tables: Tables, table: string): ImportTarget {
   const { store } = findTable(tables, table);
   const declaration = declarationOf(tables, store);
   if (declaration.kind === 'cell') throw new Error(`${store.name} is a cell, which has no rows`);
-  return { store, keys: declaration };
+  return { store, keys: declaration, queue: tables.holders.queues.get(store.name) };
 }
 
 /** @throws CommandRefused if the item is not a row. */
@@ -63,26 +70,14 @@ export function importedRow(item: unknown, { name }: Store): object {
   return asDecodedData(item, name);
 }
 
-/**
- * A queue stores a running task as waiting, and its own writes keep fields that are undefined. Neither is a difference from an
- * export, or from an earlier run of the import.
- */
-function isStoredAs({ admit, name }: Store, row: object, stored: Encoded): boolean {
-  if (admit === null) return isDeepStrictEqual(decodeRow(stored), row);
-  const dataOf = (encoded: Encoded): unknown => asDecodedData(decodeRow(encoded), name);
-  return isDeepStrictEqual(dataOf(stored), dataOf(admit(row)));
-}
-
 class Batch {
   readonly counts = { added: 0, equal: 0, differing: 0, examples: [] as [number, KeyParts][] };
-  readonly #store: Store;
-  readonly #keys: Pick<Keys, 'key'>;
+  readonly #target: ImportTarget;
   readonly #limits: Limits;
   #bytes = ENTRY_OVERHEAD_BYTES;
 
-  constructor(store: Store, keys: Pick<Keys, 'key'>, limits: Limits) {
-    this.#store = store;
-    this.#keys = keys;
+  constructor(target: ImportTarget, limits: Limits) {
+    this.#target = target;
     this.#limits = limits;
   }
 
@@ -93,21 +88,28 @@ class Batch {
 
   /** Nothing is counted if this throws, and the caller undoes the write. */
   take(item: unknown, undo: Undo | null): void {
-    const store = this.#store;
+    const { store, keys } = this.#target;
     const row = importedRow(item, store);
-    const key = store.sortKeyOf(this.#keys.key(row as never));
+    const key = store.sortKeyOf(keys.key(row as never));
     const stored = store.content.rows.get(key);
     if (stored === undefined) this.#add(key, row, undo);
-    else if (isStoredAs(store, row, stored)) this.counts.equal += 1;
+    else if (this.#isStored(row, decodeRow(stored) as object)) this.counts.equal += 1;
     else this.#countDiffering(key);
+  }
+
+  #isStored(row: object, stored: object): boolean {
+    const { queue } = this.#target;
+    return queue === undefined ? isDeepStrictEqual(stored, row) : isStoredTask(queue, row, stored);
   }
 
   /** Only a new row needs memory, so an import that is repeated in a shortage gets as far as it did before. */
   #add(key: string, row: object, undo: Undo | null): void {
     const { shortage } = this.#limits;
     if (shortage !== null) throw new CommandRefused(shortage.message, { reason: 'short-of-memory' });
-    this.#store.put(row, undo);
-    this.#reserve(key.length + (this.#store.content.rows.get(key)?.length ?? 0));
+    const { store, queue } = this.#target;
+    if (queue === undefined) store.put(row, undo);
+    else importTask(queue, row);
+    this.#reserve(key.length + (store.content.rows.get(key)?.length ?? 0));
     this.counts.added += 1;
   }
 

@@ -5,7 +5,7 @@ import type { Cell } from '../tables/declarations.ts';
 import { hasUnindexedRow } from '../tables/indexes.ts';
 import { type Encoded, encodeRow, itemOf } from '../tables/row-writer.ts';
 import { previewOf } from './corrections.ts';
-import { type Queues, surveyDeadTasks } from './dead-tasks.ts';
+import { surveyDeadTasks } from './dead-tasks.ts';
 import { checkImport } from './import-check.ts';
 import type { IndexSelection, ReadRequest, Selection, TableSummary } from './protocol.ts';
 import { CELL_KEY, indexRangeOf, rangeOf, rowKeyIn } from './selection.ts';
@@ -15,7 +15,7 @@ import { findTable, type Tables, visibleTables } from './visible-tables.ts';
 const SAMPLE = { rowsMax: 1000, bytes: 4 * 2 ** 20 };
 
 /** Answers a `ReadRequest`. Later writes do not affect the answer, however slowly it is read. */
-export function readRows(tables: Queues, call: OperatorCall): Iterable<unknown> {
+export function readRows(tables: Tables, call: OperatorCall): Iterable<unknown> {
   const request = call.request as ReadRequest;
   if (request.action === 'list') return [visibleTables(tables)];
   if (request.action === 'get-by-index') return selectByIndex(tables, request);

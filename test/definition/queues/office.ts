@@ -18,6 +18,12 @@ export const office = (settings = {}, options = {}) =>
         for (let at = 0; at < count; at += 1) db.mail.add(at, given);
       },
       put: (db, row) => void db.mail.put(row),
+      limit: (db, [group, limit]) => db.mail.setConcurrency(group, limit),
+      change: (db, [id, fields]) => void db.mail.put({ ...db.mail.get(id), ...fields }),
+      /** Runs several of these steps in one entry. */
+      steps(db, steps) {
+        for (const [method, ...given] of steps) db.mail[method](...given);
+      },
       cancel: (db, id) => db.mail.delete(id),
       later: (_db, id, { timers }) => timers.set('remind', id, 100),
       note: (db, id, { token, lease }) => db.sent.put({ id, token, lease }),

@@ -1,5 +1,4 @@
-import type { TaskRow } from '../../../../src/definition/queues/task-row.ts';
-import { found } from '../../../../src/definition/queues/waiting-tasks.ts';
+import { decodeTask, type TaskRow } from '../../../../src/definition/queues/task-row.ts';
 import type { Database } from '../../../../src/definition/tables/database.ts';
 import type { Encoded } from '../../../../src/definition/tables/row-writer.ts';
 import { PREFIX_END } from '../../../../src/definition/tables/sort-key.ts';
@@ -69,7 +68,7 @@ export class QueueHistory {
   #tasksIn(database: Database): Map<string, Task> {
     const rows = database.store(QUEUE)?.treeOf(undefined).values('', PREFIX_END) ?? [];
     const tasks = Array.from(rows as Iterable<Encoded>, (encoded) =>
-      this.#decoded.getOrInsertComputed(encoded, () => found(encoded).task as Task),
+      this.#decoded.getOrInsertComputed(encoded, () => decodeTask(encoded) as Task),
     );
     return new Map(tasks.map((task) => [task.id, task]));
   }

@@ -3,9 +3,11 @@ import type { BootService } from '../../../node/base/service.ts';
 import type { TimerRefused } from '../../../node/base/timed-hooks.ts';
 import type { PluginBoot, PluginNode } from '../../../node/runtime/plugin.ts';
 import type { Clock } from '../../../platform/clock.ts';
+import { messageOf } from '../../../platform/thrown-value.ts';
 import type { Position } from '../../../raft/log/entry.ts';
 import type { CallCounts } from '../../call-counts.ts';
-import type { FailedAttempt } from '../../queues/failed-attempts.ts';
+import { storedError } from '../../queues/protocol.ts';
+import type { QueueChanges } from '../../queues/task-changes.ts';
 import type { Evaluated } from '../../writes/evaluation.ts';
 import { REPEAT_MS, type SlowRuns, slowHandlerMs } from '../slow-runs.ts';
 import type { SlowHandlerNotices } from './slow-handler-notices.ts';
@@ -54,8 +56,8 @@ export class HandlerReports implements BootService {
     const beganAt = this.#beganAt;
     this.begin();
     const forMs = this.#beganAt - beganAt;
-    const { failure, failedAttempts } = evaluated;
-    if (failedAttempts !== undefined) for (const attempt of failedAttempts) this.#onAttemptFailed(attempt);
+    const { failure, queueChanges } = evaluated;
+    if (queueChanges !== undefined) for (const changes of queueChanges) this.#onQueueChanged(changes);
     if (forMs <= this.#slowMs && failure === undefined) return;
     const handler = labelOf?.(evaluated.handler) ?? evaluated.handler;
     if (forMs > this.#slowMs) this.#onSlow({ ...evaluated, handler }, forMs);
@@ -80,13 +82,14 @@ export class HandlerReports implements BootService {
     this.#report(`failed ${handler}`, () => this.#actions.emit('handler-failed', { handler, error }));
   }
 
-  #onAttemptFailed(attempt: FailedAttempt): void {
-    const { queue, id, attempts, error, isDead } = attempt;
-    this.#parts.counts.onAttemptFailed(attempt);
-    if (!isDead) return;
+  #onQueueChanged(changes: QueueChanges): void {
+    const { queue, deaths } = changes;
+    this.#parts.counts.onQueueChanged(changes);
+    if (deaths[0] === undefined) return;
+    const { id, attempts, error = '' } = deaths[0];
     this.#report(`dead ${queue}`, () => {
       const message =
-        `the task ${JSON.stringify(id)} of the queue ${queue} is dead after attempt ${attempts}, with the error ${JSON.stringify(error)}. ` +
+        `the task ${JSON.stringify(id)} of the queue ${queue} is dead after attempt ${attempts}, with the error ${JSON.stringify(storedError(messageOf(error)))}. ` +
         `Remove the cause, and run \`kontiki tasks retry ${queue}\``;
       this.#actions.emit('task-died', { queue, id, attempts, message });
     });

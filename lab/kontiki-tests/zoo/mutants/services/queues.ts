@@ -19,7 +19,7 @@ export const queueMutants: readonly Mutant[] = [
     name: 'fence-admits-any-claim',
     description: 'The fence lets a former attempt pass while a later one runs.',
     file: HOLDERS,
-    edits: [{ find: 'claim?.[0] !== token', plant: 'claim === undefined' }],
+    edits: [{ find: 'claim?.token !== token', plant: 'claim === undefined' }],
   },
   {
     ...common,
@@ -47,9 +47,7 @@ export const queueMutants: readonly Mutant[] = [
     name: 'ended-lease-keeps-its-tasks',
     description: 'The end of a lease releases only its first task, and the others run for ever.',
     file: ENTRY,
-    edits: [
-      { find: '(task.losses ?? 0) + 1 }, LOST);', plant: '(task.losses ?? 0) + 1 }, LOST); return true;' },
-    ],
+    edits: [{ find: '?.token }, LOST);', plant: '?.token }, LOST); return true;' }],
   },
   {
     ...common,
