@@ -37,7 +37,7 @@ function labelOf(name: unknown, declared: ReadonlyMap<string, unknown>, { queues
   return names.has(wanted) ? (names.keys().find((one) => one === wanted) as string) : UNDECLARED;
 }
 
-/** The counts of the commands, or of the queries. A name has no series before its first call, and then one for each outcome. */
+/** The counts of the commands, or of the queries. A declared name has a series for each outcome from the start, so that `increase` sees its first call. */
 class Tallies {
   readonly #declared: ReadonlyMap<string, unknown>;
   readonly #plan: Plan;
@@ -58,7 +58,9 @@ class Tallies {
   }
 
   samples<Label extends string>(label: Label): MetricSample<Label | 'outcome'>[] {
-    return samplesOf(label, 'outcome', this.#byName as Map<string, Tally>);
+    const declared = [...this.#declared.keys(), ...this.#plan.queues.keys()];
+    const tallies = new Map([...declared.map((name) => [name, this.#zeros] as const), ...this.#byName]);
+    return samplesOf(label, 'outcome', tallies as Map<string, Tally>);
   }
 
   labelOf(name: unknown): string {

@@ -130,7 +130,7 @@ it('prom-client and OpenTelemetry export the counts of a host, by group or in to
   const metric = resourceMetrics.scopeMetrics[0].metrics.find(
     ({ descriptor }) => descriptor.name === 'raft_definition_commands_total',
   );
-  expect(metric.dataPoints[0]).toMatchObject({
+  expect(metric.dataPoints.find(({ value }) => value > 0)).toMatchObject({
     attributes: { replica: 'a', command: 'add', outcome: 'ok' },
     value: 2,
   });

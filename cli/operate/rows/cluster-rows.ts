@@ -4,6 +4,7 @@ import type { CallPlan, GroupCaller } from '../../../src/client/admin/group-call
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { ItemReader } from '../../../src/common/items/item-reader.ts';
 import type {
+  ChangedPause,
   ChangedTasks,
   CheckedBatch,
   Correction,
@@ -11,6 +12,7 @@ import type {
   Import,
   ImportedBatch,
   IndexSelection,
+  Pause,
   Preview,
   ReadRequest,
   Selection,
@@ -86,11 +88,15 @@ export class ClusterRows implements RowSource {
     return this.#batch(batch);
   }
 
+  changePause(request: Pause): Promise<ChangedPause & Repeated> {
+    return this.#batch(request);
+  }
+
   close(): void {
     this.#caller.close();
   }
 
-  async #batch<Answer>(request: Import | TaskBatch, rows?: Uint8Array): Promise<Answer & Repeated> {
+  async #batch<Answer>(request: Import | TaskBatch | Pause, rows?: Uint8Array): Promise<Answer & Repeated> {
     let isRepeated = false;
     const onRepeated = (): void => {
       isRepeated = true;
@@ -101,7 +107,7 @@ export class ClusterRows implements RowSource {
 
   async *#call(
     plan: CallPlan,
-    request: ReadRequest | Import | TaskBatch,
+    request: ReadRequest | Import | TaskBatch | Pause,
     data?: Uint8Array,
     onRepeated?: () => void,
   ): AsyncGenerator<unknown> {

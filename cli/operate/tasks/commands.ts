@@ -3,11 +3,13 @@ import { connectionHelp, connectionParameters, standaloneHelp } from '../cluster
 
 export const tasks = {
   name: 'tasks',
-  description: "Retry or delete the dead tasks of a definition's queue.",
+  description: "Retry or delete a queue's dead tasks, or pause or resume it.",
   usage: `retry <queue> [options]
-       kontiki tasks delete <queue> [options]`,
+       kontiki tasks delete <queue> [options]
+       kontiki tasks pause <queue> [--task-group <name>]
+       kontiki tasks resume <queue> [--task-group <name>]`,
   parameters: {
-    '<action>': 'retry or delete',
+    '<action>': 'retry, delete, pause or resume',
     '<queue>': 'the name of the queue; `kontiki status` names those with dead tasks',
     '--task-group <name>': 'only the tasks that were added with this group',
     '--id <id>': 'only the task with this id',
@@ -16,18 +18,22 @@ export const tasks = {
     ...connectionParameters,
   },
   help: `
-It needs the admin right. Without --confirm, it changes nothing, and prints how
-many dead tasks match, their most frequent errors, and a phrase. That phrase
-covers no task whose last attempt begins later.
+It needs the admin right. Without --confirm, retry and delete change nothing, and
+print how many dead tasks match, their most frequent errors, and a phrase. That
+phrase covers no task whose last attempt begins later.
 
 A retried task keeps its id, payload and group, is due at once, and has all its
 attempts again. Waiting and running tasks are never changed. The work is done in
 small batches, so after an interruption, run the same command again.
 
+After a pause, no task of the queue or group begins, and running ones go on. The
+limits that the application has set stay as they are.
+
   kontiki tasks retry mail
   kontiki tasks retry mail --error ECONNREFUSED --task-group acme
   kontiki rows mail --index state dead > dead.jsonl
   kontiki tasks delete mail --error 'no such mailbox'
+  kontiki tasks pause mail --task-group acme
 ${connectionHelp}${standaloneHelp}
 
 Exit codes:

@@ -10,6 +10,7 @@ import { CommandFailed } from '../cluster/failures.ts';
 import type { Output } from '../cluster/output.ts';
 import { ClusterRows } from '../rows/cluster-rows.ts';
 import type { tasks } from './commands.ts';
+import { pause } from './pause.ts';
 
 type Arguments = ArgumentsOf<typeof tasks>;
 type Action = keyof typeof DONE;
@@ -23,16 +24,24 @@ interface Totals {
 
 const DONE = { retry: 'Retried', delete: 'Deleted' } as const;
 
-/** `kontiki tasks`: retries or deletes the dead tasks that match. */
+/** `kontiki tasks`: retries or deletes the dead tasks that match, or pauses or resumes a queue. */
 export function tasksCommand(args: Arguments, env: CliEnvironment): Promise<ExitCode> {
-  const { action, queue, taskGroup, id, error, confirm } = args;
-  const problems = Object.hasOwn(DONE, action) ? [] : [`expected retry or delete, but found ${action}`];
-  const selection = { table: queue, group: taskGroup, id, error };
+  const { action, queue, taskGroup: group, id, error, confirm } = args;
+  const isPause = action === 'pause' || action === 'resume';
+  const problems =
+    isPause || Object.hasOwn(DONE, action)
+      ? []
+      : [`expected retry, delete, pause or resume, but found ${action}`];
+  for (const [flag, value] of Object.entries({ id, error, confirm }))
+    if (isPause && value !== undefined)
+      problems.push(`--${flag}: ${action} takes a whole queue, or one --task-group`);
+  const selection = { table: queue, group, id, error };
   const work = (context: ClusterContext): Promise<ExitCode> => {
     const rows = new ClusterRows(context);
-    return run(rows, { action: action as Action, selection, confirm }, context.output).finally(() =>
-      rows.close(),
-    );
+    const done = isPause
+      ? pause(rows, { action, queue, group }, context.output)
+      : run(rows, { action: action as Action, selection, confirm }, context.output);
+    return done.finally(() => rows.close());
   };
   return clusterCommand('tasks', args, env, work, { api: 'admin', problems });
 }

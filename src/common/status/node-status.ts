@@ -131,8 +131,12 @@ export interface QueueStatus {
   readonly waiting: number;
   readonly running: number;
   readonly dead: number;
-  /** How long the oldest due task has waited since it became due, by this replica's wall clock. It is 0 if no task is due. */
+  /** How long the oldest due task has waited since it became due, by this replica's wall clock. It is 0 if only paused tasks are due, or none. */
   readonly oldestDueMs: number;
+  /** Present while an operator has paused the whole queue. */
+  readonly isPaused?: true;
+  /** The number of groups that an operator has paused, if there are any. */
+  readonly pausedGroups?: number;
   /** One of the dead tasks, with the message of its last error. */
   readonly deadExample?: { readonly id: string; readonly error: string };
 }

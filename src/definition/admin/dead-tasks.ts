@@ -1,7 +1,6 @@
 // An operator retries or deletes dead tasks in batches, each of which is one entry and continues after the key of the one before.
 // A member keeps nothing between two batches. A batch can be repeated after a lost answer: a task that it has retried is no longer
 // dead, or has died again with a token above `tokenMax`.
-import { spellingHint } from '../../common/did-you-mean.ts';
 import { CommandRefused, InvalidOptions } from '../../common/errors.ts';
 import { add } from '../queues/queue-methods.ts';
 import { describeDead } from '../queues/queue-status.ts';
@@ -17,7 +16,7 @@ import {
   type TaskSurvey,
 } from './protocol.ts';
 import { partsOf } from './selection.ts';
-import type { Tables } from './visible-tables.ts';
+import { findQueue, type Tables } from './visible-tables.ts';
 
 type Entry = readonly [entry: string, row: string];
 
@@ -37,14 +36,14 @@ export function isTaskBatch(request: object): request is TaskBatch {
 
 /** Later writes do not affect the answer. @throws InvalidOptions */
 export function surveyDeadTasks(queues: Tables, selection: DeadTasks): Iterable<TaskSurvey> {
-  const index = queueOf(queues, selection).store.treeOf('state').clone();
+  const index = findQueue(queues, selection.table).store.treeOf('state').clone();
   const entries = index.entries(...rangeOf(selection));
   return surveysOf(entries, selection, index.count(DEAD, DEAD + PREFIX_END));
 }
 
 /** Retries or deletes the matching tasks among the next dead ones. The caller is within `Database.atomically`. */
 export function changeDeadTasks(queues: Tables, batch: TaskBatch): ChangedTasks {
-  const queue = queueOf(queues, batch);
+  const queue = findQueue(queues, batch.table);
   const entries = queue.store.treeOf('state').entries(...rangeOf(batch, batch.after));
   const { step, isLast } = stepOf(entries, Math.min(STEP.bytesMax, queue.entryBytesMax / 4));
   const counts = { changed: 0, skipped: 0 };
@@ -128,15 +127,4 @@ function rangeOf({ id }: DeadTasks, after?: KeyParts): [from: string, to: string
   });
   const from = DEAD + (last === undefined ? (only ?? '') : `${last}\0`);
   return [from, DEAD + (only === undefined ? PREFIX_END : `${only}\0`)];
-}
-
-/** @throws InvalidOptions unless this code declares the queue. */
-function queueOf({ holders: { queues } }: Tables, { table }: DeadTasks): TaskTable {
-  const queue = queues.get(table);
-  if (queue !== undefined) return queue;
-  const names = [...queues.keys()];
-  const known = names.length === 0 ? '' : `; its queues are ${names.join(', ')}`;
-  throw new InvalidOptions([
-    `the leader's code has no queue ${String(table)}${spellingHint(String(table), names) || known}`,
-  ]);
 }

@@ -98,6 +98,20 @@ export interface TaskBatch extends DeadTasks {
   readonly offset: number;
 }
 
+/** Pauses or resumes the queue `table`, or one of its groups. Its answer is a `ChangedPause`. */
+export interface Pause {
+  readonly action: 'pause-tasks' | 'resume-tasks';
+  readonly table: string;
+  readonly group?: string | undefined;
+}
+
+export interface ChangedPause {
+  readonly queue: string;
+  readonly isChange: boolean;
+  readonly isQueuePaused: boolean;
+  readonly pausedGroups: number;
+}
+
 export interface ChangedTasks {
   readonly changed: number;
   /** The matching rows that cannot be retried, because they are no tasks or are too large. */

@@ -24,13 +24,23 @@ export class GroupLimits {
   constructor(queue: string, settings: QueueSettings, database: Database) {
     this.#settings = settings;
     this.#database = database;
-    this.store = database.add(`#groups:${queue}`, { key: ({ group }: GroupRow) => group, indexes: {} });
+    this.store = database.add(`#groups:${queue}`, {
+      key: ({ group }: GroupRow) => group,
+      indexes: {
+        paused: ({ group, isPaused }: GroupRow) => (isPaused && group !== WHOLE_QUEUE ? group : null),
+      },
+    });
   }
 
   /** A watch that asks this depends on it. */
   get isQueuePaused(): boolean {
     if (this.store.size === 0 && !this.store.isWatchedQueryRunning) return false;
     return (this.store.get(WHOLE_QUEUE) as GroupRow | undefined)?.isPaused === true;
+  }
+
+  /** The number of groups that an operator has paused one by one. */
+  get pausedGroups(): number {
+    return this.store.treeOf('paused').size;
   }
 
   /** Returns how many tasks of a group may be claimed at once. */

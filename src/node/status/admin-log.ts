@@ -12,6 +12,11 @@ const BATCHED: ReadonlyMap<unknown, string> = new Map([
   ['delete-tasks', 'deletes dead tasks of the queue'],
 ]);
 
+const PAUSES: ReadonlyMap<unknown, string> = new Map([
+  ['pause-tasks', 'pause'],
+  ['resume-tasks', 'resumption'],
+]);
+
 /**
  * Returns the listener that logs admin calls. A correction or an import changes data without a handler, so it is a warning,
  * which a service logs by default. An import, or a change of dead tasks, has thousands of batches, and gets one warning from
@@ -32,14 +37,23 @@ export function adminLog(logger: PlainLogger): (event: AdminCallEvent) => void {
   return (event) => {
     const { operation, phase, caller } = event;
     const request = Object(operation === 'correctState' && event.arguments.request);
-    const { action, table, key } = request;
+    const { action, table } = request;
+    const change = phase === 'started' ? null : describeChange(request);
     if (BATCHED.has(action) && phase === 'started' && beginsSeries(event, request))
       logger.warn(event, `${describeCaller(caller)} ${BATCHED.get(action)} ${quoted(table)}`);
-    else if ((action === 'put' || action === 'delete') && phase !== 'started') {
-      const row = Array.isArray(key) ? `the row ${key.map(quoted).join(', ')} of ` : '';
-      logger.warn(event, `${action} of ${row}${quoted(table)}: ${describeAdminCall(event)}`);
-    } else logger.info(event, describeAdminCall(event));
+    else if (change !== null) logger.warn(event, `${change}: ${describeAdminCall(event)}`);
+    else logger.info(event, describeAdminCall(event));
   };
+}
+
+/** Describes an action that changes data in one call. Returns null for any other. */
+function describeChange({ action, table, key, group }: Record<string, unknown>): string | null {
+  if (action === 'put' || action === 'delete') {
+    const row = Array.isArray(key) ? `the row ${key.map(quoted).join(', ')} of ` : '';
+    return `${action} of ${row}${quoted(table)}`;
+  }
+  const part = group === undefined ? '' : `the group ${quoted(group)} of `;
+  return PAUSES.has(action) ? `${PAUSES.get(action)} of ${part}the queue ${quoted(table)}` : null;
 }
 
 /** A key can come from the application's users, and must not control the terminal that shows the log. */

@@ -75,6 +75,58 @@ it('tasks, leases and tokens are written as in the golden file', async () => {
   expect(await record()).toEqual(await golden());
 });
 
+/** Leaves the fields and the tables that groups, stopped claims and `taskEnded` have added. */
+async function recordAdditions() {
+  const replica = await startOrdered();
+  const { entries, call, fire } = lead(replica);
+  for (const id of ['again', 'back', 'lost', 'stopped', 'postponed']) call('add', [id, { id, group: id }]);
+  call('limit', ['postponed', 0]);
+  call('change', ['postponed', { dueAt: DATE + 5000 }]);
+  const [first, second] = [0, 1].map(() => call('#lease', ['grant', 10_000, 'mail'])[1][0]);
+  call('mail/lost', [first, 1, 1, []]);
+  fire(`#lease:${first}`);
+  call('mail/', [second, 1, 3, []]);
+  call('mail/', [second, 2, 0, [['back', replica.db.mail.get('back').claim[0], false]]]);
+  call('add', ['once more', { id: 'again', group: 'again' }]);
+  call('breaks', true);
+  call('change', ['stopped', { state: 'dead' }]);
+  return { entries, worker: second, snapshot: snapshotOf(replica) };
+}
+
+function startOrdered() {
+  const taskEnded = (db, { task, outcome }) => {
+    if (db.isBroken.get()) throw new Error('not now');
+    db.sent.put({ id: task.id, outcome });
+  };
+  return LoneReplica.start(office({ ordered: true }, { taskEnded }), 1);
+}
+
+it('groups, stopped claims and deferred ends are written as in their golden file, and continue from it', async () => {
+  const make = async () => `${JSON.stringify(await recordAdditions(), null, 2)}\n`;
+  const recorded = JSON.parse(String(await goldenFile('definition/queues-2.json', make)));
+  expect(await recordAdditions()).toEqual(recorded);
+
+  const replica = await startOrdered();
+  await replica.machine.restore([Buffer.from(recorded.snapshot, 'hex')], { version: 1 });
+  const { call, fire } = lead(replica, { index: 100, time: DATE + 60_000 });
+  const claim = (round, reports) =>
+    call('mail/', [recorded.worker, round, 9, reports])[2].map(
+      (row) => decodeRow(Buffer.from(row).toString('latin1')).payload,
+    );
+  call('breaks', false);
+  fire(`#taskEnded:mail/${'ab'.repeat(12)}`);
+  call('add', ['revived', { id: 'stopped', group: 'stopped' }]);
+  const [token] = replica.db.mail.get('again').claim;
+  expect(claim(3, []).sort()).toEqual(['back', 'lost']);
+  call('limit', ['postponed', undefined]);
+  const reports = ['again', 'stopped'].map((id) => [id, token, true]);
+  expect(claim(4, reports).sort()).toEqual(['once more', 'postponed', 'revived']);
+  expect(replica.db.sent.list()).toEqual([
+    { id: 'again', outcome: 'succeeded' },
+    { id: 'stopped', outcome: 'dead' },
+  ]);
+});
+
 it('the workers and the leases of the golden snapshot continue', async () => {
   const [replica, { owner, worker }] = [await restored(), await golden()];
   const { call, fire } = lead(replica, { index: 100 });

@@ -37,6 +37,13 @@ it('every member counts the tasks in each state, and only a due task has an age'
     release.resolve();
   }));
 
+it('every declared command, query and queue has its series before its first call', () =>
+  play(office(), async ({ cluster }) => {
+    const of = (name) => seriesOf(cluster.nodes, `raft_definition_${name}_total`);
+    expect(of('commands')).toMatchObject({ 'add ok': 0, 'add failed': 0, 'mail ok': 0 });
+    expect([of('queries')['sent refused'], of('task_changes')['mail dead']]).toEqual([0, 0]);
+  }));
+
 it('the cluster counts each failed attempt and each death once, and the leader reports a death', () =>
   play(office({ attemptsMax: 3, retryMs: 10 }), async ({ cluster, api, client, work, drained }) => {
     const counts = () =>

@@ -45,7 +45,11 @@ function queueNotesOf(members: readonly MemberView[]): Note[] {
   const [latest] = members
     .flatMap(({ status }) => (status?.definition?.replicate === 'writes' ? status : []))
     .toSorted((a, b) => b.appliedIndex - a.appliedIndex);
-  return (latest?.definition?.queues ?? []).flatMap((queue) => [...deadNote(queue), ...waitingNote(queue)]);
+  return (latest?.definition?.queues ?? []).flatMap((queue) => [
+    ...deadNote(queue),
+    ...waitingNote(queue),
+    ...pausedNote(queue),
+  ]);
 }
 
 function deadNote({ name, dead, deadExample }: QueueStatus): Note[] {
@@ -60,13 +64,27 @@ function deadNote({ name, dead, deadExample }: QueueStatus): Note[] {
   ];
 }
 
+/** Paused tasks raise no other note, so a pause could be forgotten. */
+function pausedNote({ name, isPaused, pausedGroups }: QueueStatus): Note[] {
+  if (!isPaused && pausedGroups === undefined) return [];
+  const what = isPaused ? 'is paused' : `has ${formatCounted(pausedGroups ?? 0, 'paused group')}`;
+  return [
+    {
+      kind: 'tasks-paused',
+      message: `The queue ${name} ${what}.`,
+      advice: `To end that, run \`kontiki tasks resume ${name}${isPaused ? '' : ' --task-group NAME'}\`.`,
+    },
+  ];
+}
+
 function waitingNote({ name, waiting, running, oldestDueMs }: QueueStatus): Note[] {
   if (oldestDueMs <= TASK_WAIT_MAX_MS) return [];
   return [
     {
       kind: 'tasks-waiting',
       message: `A task of the queue ${name} has been due for ${Math.floor(oldestDueMs / 60_000)} minutes. The queue has ${formatCount(waiting)} waiting and ${formatCount(running)} running.`,
-      advice: 'Start workers for the queue and each of its groups, or raise their concurrency.',
+      advice:
+        'Start workers for the queue and each of its groups, or raise their concurrency or the limits of the groups.',
     },
   ];
 }

@@ -62,7 +62,7 @@ describe('kontiki tasks', () => {
         ['retry', { id: 'a' }, 1, 'no matching dead task'],
         ['retry', { queue: 'mial' }, 2, 'mail'],
         ['retry', { queue: 'sent' }, 2, 'has no queue sent'],
-        ['revive', {}, 2, 'expected retry or delete'],
+        ['revive', {}, 2, 'expected retry, delete, pause or resume'],
       ])
         expect(await tasks(action, flags)).toMatchObject({ code, err: expect.stringContaining(text) });
     }));
