@@ -3,7 +3,7 @@ import type { Envelope } from '../raft/message.ts';
 import { HeaderReader } from './wire/header-reader.ts';
 import { HeaderWriter } from './wire/header-writer.ts';
 import { readMessage, writeMessage } from './wire/message.ts';
-import { encodedRoute, readRoute, routeValueCount } from './wire/route.ts';
+import { checkedRoute, readRoute, routeValueCount } from './wire/route.ts';
 
 export { protocolVersion } from './wire/route.ts';
 
@@ -45,7 +45,7 @@ function encodeHeader(envelope: Envelope): {
   readonly header: HeaderWriter;
   readonly payloads: readonly Uint8Array[];
 } {
-  const header = new HeaderWriter(encodedRoute(envelope));
+  const header = new HeaderWriter(checkedRoute(envelope));
   return { header, payloads: writeMessage(envelope.message, header) };
 }
 

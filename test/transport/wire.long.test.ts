@@ -34,11 +34,11 @@ describe('a Raft message with its sender and receiver (envelope)', () => {
     });
   }
 
-  it('is encoded after the requested number of reserved bytes (headroom)', () => {
+  it.each([8, 300])('is encoded after %i reserved bytes (headroom)', (headroomBytes) => {
     const sent = envelope(append());
-    const bytes = encodeEnvelope(sent, 8);
-    expect(bytes.length).toBe(encodeEnvelope(sent).length + 8);
-    expect(decodeEnvelope(bytes.subarray(8))).toStrictEqual(sent);
+    const bytes = encodeEnvelope(sent, headroomBytes);
+    expect(bytes.length).toBe(encodeEnvelope(sent).length + headroomBytes);
+    expect(decodeEnvelope(bytes.subarray(headroomBytes))).toStrictEqual(sent);
   });
 
   it('has a header that msgpackr reads, followed by the raw payloads', () => {

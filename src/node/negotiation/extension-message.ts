@@ -13,6 +13,7 @@ import type { Message, RepairAnswer } from '../../raft/message.ts';
 export interface ExtensionMessage {
   /** 1 to 255 ASCII characters. */
   readonly topic: string;
+  /** A new topic packs its body with `HeaderWriter` and reads it with `HeaderReader`, as `feature-report.ts` does. */
   readonly body: Uint8Array;
 }
 
