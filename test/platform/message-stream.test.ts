@@ -8,6 +8,7 @@ const messages = [
   ['', 'a\0b', 'größe 😀', '\ud83d', `\uFEFF${'x'.repeat(100)}`],
   [Buffer.of(1, 2), Uint8Array.of(3), Buffer.alloc(0)],
   [{ a: { b: [1] }, absent: undefined }, JSON.parse('{"__proto__": {"x": 1}}')],
+  [{ 1000: { '.a': -0, '': Buffer.of(1) }, at: new Date(5) }, JSON.parse('{"__proto__": {"1": 1}}'), null],
   [new Map([['key', Uint8Array.of(1)]]), new Set([1]), new Date(5)],
   ['é'.repeat(40_000), Array.from({ length: 10_000 }, (_, at) => BigInt(at))],
 ];
@@ -21,7 +22,7 @@ it.each([3, 1000, 1e6])('returns every value unchanged from chunks of %i bytes',
 });
 
 it('builds objects with numeric keys without room for the lower keys', () => {
-  const bytes = encodeMessage(Array(20_000).fill({ 1000: 1 }));
+  const bytes = encodeMessage(Array.from({ length: 20_000 }, () => ({ 1000: 1 })));
   const read: unknown[][] = [];
   const before = process.memoryUsage().heapUsed;
   new MessageReader((message) => read.push(message)).push(bytes);
