@@ -20,13 +20,10 @@ export type Fields<Types extends FieldTypes> = { readonly [Name in keyof Types]?
  */
 class Fraction {
   readonly value: number;
-  constructor(text: string) {
-    this.value = Number(text);
+  constructor(value: number) {
+    this.value = value;
   }
 }
-
-const TOKEN = /"(?:\\.|[^"\\])*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
-const FRACTION = '\u0000fraction';
 
 /**
  * Decodes the first JSON value in `body`, and ignores whatever follows it.
@@ -36,14 +33,10 @@ const FRACTION = '\u0000fraction';
 export function decode(body: string): unknown {
   const text = body.trimStart();
   if (text === '') throw new BadBody('EOF');
-  const first = firstValue(text).replace(TOKEN, (token) =>
-    !token.startsWith('"') && /[.eE]/.test(token) ? JSON.stringify({ [FRACTION]: token }) : token,
-  );
+  const first = firstValue(text);
   try {
-    return JSON.parse(first, (_key, value: unknown) =>
-      typeof value === 'object' && value !== null && FRACTION in value
-        ? new Fraction(String(value[FRACTION]))
-        : value,
+    return JSON.parse(first, (_key, value: unknown, context?: { readonly source?: string }) =>
+      typeof value === 'number' && /[.eE]/.test(context?.source ?? '') ? new Fraction(value) : value,
     );
   } catch {
     throw new BadBody(`invalid character ${JSON.stringify(text[0]).replaceAll('"', "'")} in the value`);
