@@ -92,7 +92,7 @@ export class Stage implements Stream {
     while (!this.#isInterrupted) {
       const leftMs = untilMs - performance.now();
       if (!(leftMs > 0)) return true;
-      await this.#gate.wait(leftMs === Number.POSITIVE_INFINITY ? null : leftMs);
+      await this.#gate.wait(leftMs);
     }
     return false;
   }

@@ -94,14 +94,14 @@ const PIECE_MS = 100;
 const bandwidth: ToxicKind = {
   attributes: ['rate'],
   async run(stream, { rate = 0 }) {
-    if (rate < 0) return passThrough(stream);
+    if (rate <= 0) return passThrough(stream);
     // The rate is in KB/s, which equals bytes per millisecond.
     const pieceBytes = rate * PIECE_MS;
     for (let next = await stream.next(); typeof next === 'object'; next = await stream.next()) {
       let { bytes } = next;
       while (bytes.length > 0) {
         const piece = bytes.subarray(0, pieceBytes);
-        if (!(await stream.sleep(rate === 0 ? Number.POSITIVE_INFINITY : piece.length / rate))) {
+        if (!(await stream.sleep(piece.length / rate))) {
           await stream.send(bytes);
           return;
         }

@@ -51,17 +51,21 @@ describe('injected network faults (toxics)', () => {
     expect(client.text).toBe('ab');
   });
 
-  it('the `bandwidth` toxic limits the rate in KB/s, and blocks all data at rate 0', async () => {
-    const { ask: request, listen } = await withToxic('bandwidth', { rate: 10 });
+  it('the `bandwidth` toxic limits the rate in KB/s', async () => {
+    const { listen } = await withToxic('bandwidth', { rate: 10 });
     const client = new TestClient(listen);
     const sentAt = await client.exchange('x'.repeat(3_000));
     expect((client.chunks.at(-1)?.atMs ?? 0) - sentAt).toBeGreaterThanOrEqual(295);
+  });
+
+  it('the `bandwidth` toxic releases the data that it holds when its rate is set to 0', async () => {
+    const { ask: request, listen } = await withToxic('bandwidth', { rate: 1 });
+    const client = new TestClient(listen);
+    client.socket.write('x'.repeat(1_000_000));
+    await client.received(1);
     await request('PATCH', '/proxies/p/toxics/t', { attributes: { rate: 0 } });
-    client.socket.write('y');
-    await new Promise((resolve) => setTimeout(resolve, 50));
-    expect(client.text).toHaveLength(3_000);
-    await request('DELETE', '/proxies/p/toxics/t');
-    await client.received(3_001);
+    await client.received(1_000_000);
+    expect(client.text).toHaveLength(1_000_000);
   });
 
   it('the `slow_close` toxic delays the close of a connection but not its data', async () => {
@@ -191,11 +195,14 @@ describe('injected network faults (toxics)', () => {
     expect((await client.ended).how).toBe('end');
   });
 
-  it('the `bandwidth` toxic sets no limit at a negative rate', async () => {
-    const client = new TestClient((await withToxic('bandwidth', { rate: -1 })).listen);
-    await client.exchange('abc');
-    expect(client.text).toBe('abc');
-  });
+  it.each([{ rate: -1 }, { rate: 0 }, {}])(
+    'the `bandwidth` toxic sets no limit with the attributes %j',
+    async (attributes) => {
+      const client = new TestClient((await withToxic('bandwidth', attributes)).listen);
+      await client.exchange('abc');
+      expect(client.text).toBe('abc');
+    },
+  );
 
   it('the `packet_loss` toxic drops a chunk more readily after a dropped one', async () => {
     const draws = [];
