@@ -32,13 +32,14 @@ export async function produce(
   let serial = 0;
   const add = (): void => {
     const when = random.chance(250) ? random.integer(1, DELAY_MS_MAX) : 0;
+    const id = random.chance(300) ? pick(random, IDS) : undefined;
     const job: Job = {
       serial: ++serial,
       kind: random.chance(killsPerMille) ? 'kills' : random.chance(50) ? 'fails' : 'plain',
-      notBeforeMs: cluster.nowMs + when,
+      // A task that is added again keeps its date.
+      notBeforeMs: id === undefined ? cluster.nowMs + when : 0,
       padding: 'x'.repeat(random.chance(300) ? paddingMax : 0),
     };
-    const id = random.chance(300) ? pick(random, IDS) : undefined;
     const group = random.chance(500) ? pick(random, TASK_GROUPS) : undefined;
     make('add', bound.add([job, { id, when, group }]));
   };

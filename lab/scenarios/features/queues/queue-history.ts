@@ -76,10 +76,8 @@ export class QueueHistory {
   #checkAct(act: Act, before: ReadonlyMap<string, Task>): void {
     const verdicts = this.#verdicts;
     if (act.kind === 'add') {
-      const [earlier, task] = [before.get(act.id), this.tasks.get(act.id)];
-      const isRight = isLive(earlier)
-        ? task === earlier
-        : isLive(task) && task?.payload.serial === act.serial;
+      const task = this.tasks.get(act.id);
+      const isRight = isLive(task) && (task?.next ?? task)?.payload.serial === act.serial;
       verdicts.require('tasks-kept', isRight, () => `adding job ${act.serial} has left ${describe(task)}`);
     } else if (act.kind === 'note' || act.kind === 'finish')
       verdicts.require(
@@ -109,7 +107,8 @@ export class QueueHistory {
     if (after?.payload.serial !== payload.serial)
       this.#verdicts.require(
         'tasks-kept',
-        this.done.has(payload.serial) || (before.state === 'dead' && after !== undefined),
+        this.done.has(payload.serial) ||
+          (after !== undefined && (before.next !== undefined || acts.some(({ kind }) => kind === 'add'))),
         () => `${describe(before)} is lost, because no attempt has done its work`,
       );
     else if (after.state === 'dead')
@@ -127,7 +126,7 @@ export class QueueHistory {
     const isDue = cluster.nowMs + 1 >= task.payload.notBeforeMs || hasFault(scenario, 'clock');
     this.#verdicts.require(
       'tasks-kept',
-      isDue && isLive(before) && task.attempts <= this.#attemptsMax,
+      isDue && before !== undefined && task.attempts <= this.#attemptsMax,
       () => `${describe(before)} was claimed, although it is not due`,
     );
   }
