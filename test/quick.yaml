@@ -198,6 +198,7 @@ coordination:
     - test/coordination/limits.test.ts
     - test/coordination/machine.test.ts
     - test/coordination/mirror.test.ts
+    - test/coordination/paused-holders.test.ts
     - test/coordination/schedule-spelling.test.ts
     - test/coordination/signals.test.ts
 
