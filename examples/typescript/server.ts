@@ -27,7 +27,7 @@ async function sendEmail({ id, payload }: Task<Email>): Promise<void> {
   console.log(`email ${id}: ${JSON.stringify(payload)}`);
 }
 desk.mail
-  .work(sendEmail, { concurrency: 4 })
+  .work(sendEmail, { concurrency: 4, signal: stopping.signal })
   .catch((error) => console.error(`the worker has stopped: ${error}`));
 
 /** Returns the result of a request, or undefined if it has no route. */
@@ -106,6 +106,7 @@ const server = createServer(async (request, response) => {
 });
 server.listen(Number(PORT), HOST, () => console.log(`http://${HOST}:${PORT}`));
 
-// To shut down, first finish the requests in progress. `close` then waits for the running emails, and transfers leadership.
+// To shut down, the requests and the emails in progress get a few seconds at the same time, so the server stops within Docker's ten.
+// `close` then transfers leadership.
 closeOnSignals(server, () => stopping.abort());
 server.on('close', () => cluster.close());

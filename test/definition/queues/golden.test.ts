@@ -141,6 +141,19 @@ it('the workers and the leases of the golden snapshot continue', async () => {
   ]);
 });
 
+it('a report with a token of a former cluster changes nothing', async () => {
+  for (const [clusterId, isDeleted] of [
+    ['first', true],
+    ['second', false],
+  ]) {
+    const replica = await restored();
+    const { call } = lead(replica, { clusterId, time: DATE + 1000, index: 100 });
+    const [, [worker]] = call('#lease', ['grant', 10_000, 'mail']);
+    call('mail/', [worker, 1, 0, [['running', replica.db.mail.get('running').claim[0], true]]]);
+    expect(replica.db.mail.get('running') === undefined).toBe(isDeleted);
+  }
+});
+
 it.each([
   ['right', DATE + 1000],
   ['behind', 0],

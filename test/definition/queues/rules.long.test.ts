@@ -1,5 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { CommandRefused, OutcomeUnknown } from '../../../src/index.ts';
+import { deploy } from '../cluster.ts';
+import { restartWithHeaps } from '../writes/small-heaps.ts';
 import { aborted, office, play, refusal } from './office.ts';
 
 const ID = { id: 'a' };
@@ -277,9 +279,66 @@ describe('dates', () => {
   );
 });
 
+describe('in a shortage of memory', () => {
+  /** Adds tasks until the members are short of memory, and returns their number. */
+  async function fill(cluster, api, given, count = 200) {
+    for (let added = 0; ; added += count) {
+      const isFull = await api
+        .steps(Array.from({ length: count }, (_, at) => ['add', ...given(added + at)]))
+        .then(
+          () => false,
+          (error) => error.reason === 'short-of-memory' || Promise.reject(error),
+        );
+      if (isFull) return added;
+      await cluster.sleep(600);
+    }
+  }
+
+  it.each([
+    ['without groups', () => undefined],
+    ['with a group each', (at) => `tenant ${at}`],
+  ])('the failures of tasks %s do not enlarge the state', (_, groupOf) => {
+    const definition = office({ retryMs: 300_000 });
+    return play(definition, async ({ cluster, api, client, work }) => {
+      await restartWithHeaps(cluster, definition);
+      const tasks = await fill(cluster, api, (at) => ['x'.repeat(2000), { group: groupOf(at) }]);
+      const before = cluster.leader.status().memory.usedBytes;
+      let failed = 0;
+      const { close } = work(await client(), () => ++failed && Promise.reject(new Error('送'.repeat(200))), {
+        concurrency: 256,
+      });
+      while (failed < tasks) await cluster.sleep(500);
+      await close();
+      // The floor of the tokens is the only new row.
+      expect(cluster.leader.status().memory.usedBytes).toBeLessThan(before + 200);
+    });
+  });
+
+  it('the deferred calls of `taskEnded` stop the claims before they double the state', () => {
+    const taskEnded = (db) => {
+      if (db.isBroken.get()) throw new Error('not now');
+    };
+    const definition = office({ attemptsMax: 1 }, { taskEnded });
+    return play(definition, async ({ cluster, api, client, work }) => {
+      await restartWithHeaps(cluster, definition);
+      await api.breaks(true);
+      const tasks = await fill(cluster, api, () => ['x'.repeat(100_000)], 5);
+      let failed = 0;
+      work(await client(), () => ++failed && Promise.reject(new Error('no')));
+      await cluster.sleep(5000);
+      const { usedBytes, capacityBytes } = cluster.leader.status().memory;
+      expect([failed < tasks, usedBytes / capacityBytes < 1.6]).toEqual([true, true]);
+      await api.breaks(false);
+      await cluster.sleep(20_000);
+      expect(failed).toBe(tasks);
+    });
+  });
+});
+
 describe('taskEnded', () => {
-  const recording = (settings) =>
+  const recording = (settings, options) =>
     office(settings, {
+      ...options,
       taskEnded(db, { queue, task, outcome }) {
         db.sent.put({ id: db.sent.size, line: `${queue} ${task.payload} ${outcome}` });
         if (db.isBroken.get() && task.payload === 'poison') throw new CommandRefused('not now');
@@ -309,6 +368,16 @@ describe('taskEnded', () => {
       });
     });
   });
+
+  it('follows the activation for a death in a migration', () =>
+    play(recording(), async ({ cluster, api }) => {
+      await api.add(['old', ID]);
+      const migrate = (db) => void db.mail.put({ ...db.mail.get('a'), state: 'dead' });
+      await deploy(cluster, recording({}, { versions: { 2: { migrate } } }));
+      await cluster.leader.activateVersion(2);
+      await cluster.sleep(1000);
+      expect(await linesOf(api)).toEqual(['mail old dead']);
+    }));
 
   it('is reported and retried if it fails, while the other tasks go on', () =>
     play(recording(), async ({ cluster, api, client, work, drained }) => {
