@@ -1,6 +1,7 @@
 // Which group is next depends on several rows, so no index can say it. Each replica derives it from the rows instead, whichever release has
 // written them. Like an index, the result is in no entry, snapshot or digest. Only the leader decides, so replicas may differ in the order
 // of their groups.
+import { SLICE_LENGTH_MIN } from '../tables/row-reader.ts';
 import { PREFIX_END, sortKey } from '../tables/sort-key.ts';
 import type { Derived } from '../tables/store.ts';
 import { Tree } from '../tables/tree.ts';
@@ -49,11 +50,14 @@ export class Standings implements Derived {
   /** The memory of the groups, and the unused reserves of the tasks. */
   memoryBytes = 0;
   #tree = new Tree();
+  /** The number of groups in each list. Most lists are empty, and need no search. */
+  #sizes = LISTS.map(() => 0);
 
   clone(): Standings {
     const copy = Object.assign(new Standings(), this);
     copy.changed = new Map(this.changed.entries().map(([group, standing]) => [group, { ...standing }]));
     copy.#tree = this.#tree.clone();
+    copy.#sizes = [...this.#sizes];
     return copy;
   }
 
@@ -62,18 +66,17 @@ export class Standings implements Derived {
   }
 
   get(group: string): Standing | undefined {
-    const changed = this.changed.get(group);
-    const text = changed ?? this.#tree.get(STANDING + sortKey(group));
-    if (typeof text !== 'string') return changed;
-    const [turn, tasks, held, positions] = JSON.parse(text) as [number, number, number, Positions];
-    return { turn, tasks, held, positions };
+    return this.changed.get(group) ?? this.#stored(group);
   }
 
   /** Marks a group as changed, and adds to its counts. A group joins the end of the line with its first task. */
   change(group: string, tasks: number, held: number): Standing {
-    const standing = this.get(group) ?? { turn: 0, tasks: 0, held: 0, positions: ABSENT };
-    // The name may be a slice of a large row, which it must not keep alive.
-    if (!this.changed.has(group)) this.changed.set(Buffer.from(group).toString(), standing);
+    let standing = this.changed.get(group);
+    if (standing === undefined) {
+      standing = this.#stored(group) ?? { turn: 0, tasks: 0, held: 0, positions: ABSENT };
+      // A longer name may be a slice of a large row, which it must not keep alive.
+      this.changed.set(group.length < SLICE_LENGTH_MIN ? group : Buffer.from(group).toString(), standing);
+    }
     const hadTasks = standing.tasks > 0;
     standing.tasks += tasks;
     standing.held += held;
@@ -103,6 +106,7 @@ export class Standings implements Derived {
     for (const list of LISTS) {
       const [from = null, to = null] = [before[list], positions[list]];
       if (from === to) continue;
+      this.#sizes[list] = (this.#sizes[list] as number) + Number(to !== null) - Number(from !== null);
       if (from !== null) this.#tree.swap(`${list}${sortKey(from)}${name}`, undefined);
       if (to !== null) this.#tree.swap(`${list}${sortKey(to)}${name}`, group);
     }
@@ -110,15 +114,24 @@ export class Standings implements Derived {
 
   /** Returns the first group of a list, if its position is at most `max`. */
   first(list: List, max = Infinity): string | undefined {
+    if (this.#sizes[list] === 0) return undefined;
     return this.#tree.first(`${list}`, `${list}${max === Infinity ? '' : sortKey(max)}${PREFIX_END}`);
   }
 
   last(list: List): string | undefined {
+    if (this.#sizes[list] === 0) return undefined;
     const [group] = this.#tree.values(`${list}`, `${list}${PREFIX_END}`, true);
     return group;
   }
 
   positionOf(group: string | undefined, list: List): number | null {
     return group === undefined ? null : (this.get(group)?.positions[list] ?? null);
+  }
+
+  #stored(group: string): Standing | undefined {
+    const text = this.#tree.get(STANDING + sortKey(group));
+    if (text === undefined) return undefined;
+    const [turn, tasks, held, positions] = JSON.parse(text) as [number, number, number, Positions];
+    return { turn, tasks, held, positions };
   }
 }

@@ -6,7 +6,7 @@ import { BUFFER, type Encoded } from './row-writer.ts';
  * V8 makes a slice of this length refer to the whole string. A caller may keep one field, so only small rows
  * are sliced.
  */
-const SLICE_LENGTH_MIN = 13;
+export const SLICE_LENGTH_MIN = 13;
 const SLICED_ROW_MAX = 256;
 const NAMES = 256;
 
