@@ -24,6 +24,9 @@ describe('a member with a heap of 128 MiB and a nearly full state', { timeout: 3
       price: 2_000_000,
     }));
 
+  it('fails a command that returns, emits or refuses with what it has kept, before it copies that', async () =>
+    expect(await outcomesOf('outputs')).toEqual(Array(3).fill('CommandFailed too-large')));
+
   it("refuses those of the application's watches whose values would fill the heap", async () => {
     const outcomes = await outcomesOf('watches');
     expect(outcomes.slice(0, 12)).toEqual(Array(12).fill(300));

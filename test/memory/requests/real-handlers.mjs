@@ -1,18 +1,26 @@
 // Runs one case on a member whose heap its parent has set, and prints the outcomes.
-import { defineStateMachine, table } from 'kontiki';
+import { CommandRefused, defineStateMachine, stream, table } from 'kontiki';
 import { start } from 'kontiki/service';
 
 /** A track takes 0.7 kB as it is stored, and 7.4 kB once it is decoded. */
 const points = Array.from({ length: 100 }, (_, at) => [at, 7]);
 const collect = (db) => db.tracks.scan().toArray().length;
+/** A handler may keep these, but the heap has no room for a copy of them. */
+const some = (db) => db.tracks.scan({ limit: 6000 }).toArray();
 
 const machine = defineStateMachine({
   tables: { tracks: table((track) => track.id), prices: table((price) => price.id) },
+  events: { exported: stream() },
   commands: {
     add(db, from) {
       for (let id = from; id < from + 500; id += 1) db.tracks.put({ id, points });
     },
     collectInCommand: collect,
+    returnSome: some,
+    emitSome: (db, _input, meta) => meta.emit('exported', some(db)),
+    refuseSome(db) {
+      throw new CommandRefused('these are in the way', some(db));
+    },
   },
   queries: {
     collect,
@@ -46,6 +54,11 @@ const cases = {
     for (const name of ['sum', 'sumPages', 'collect', 'lookUp', 'collectInCommand'])
       outcomes[name] = await outcomeOf(api[name]());
     outcomes.price = (await api.price.watch().next()).value;
+    return outcomes;
+  },
+  async outputs() {
+    const outcomes = [];
+    for (const name of ['returnSome', 'emitSome', 'refuseSome']) outcomes.push(await outcomeOf(api[name]()));
     return outcomes;
   },
   async watches() {
