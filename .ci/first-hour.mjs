@@ -175,7 +175,7 @@ try {
   tryInstallation('pnpm-tarball', `${PNPM} add --ignore-scripts ../kontiki/kontiki-*.tgz zod`);
   tryInstallation(
     'pnpm-git',
-    `${PNPM} add --allow-build=kontiki@${url} --allow-build='!classic-level' ${url} zod`,
+    `${PNPM} add --allow-build=kontiki@${url} --allow-build='!classic-level' --allow-build='!msgpackr-extract' ${url} zod`,
   );
   console.log('all steps in the README and the guides work as documented');
 } finally {
