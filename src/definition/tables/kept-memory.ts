@@ -1,7 +1,9 @@
 import { KEPT_CHECKED_SHARE, KEPT_SHARE, ROOM_SHARE_MIN } from '../../common/memory-factors.ts';
 import type { Heap, HeapUsage } from '../../platform/heap.ts';
 
-/** A row can take a hundred times its encoding, so the heap grows by a few MiB at most between two readings. */
+/** A decoded row can take this many times its encoding. */
+const DECODED_FACTOR_MAX = 100;
+/** So the heap grows by a few MiB at most between two readings, apart from the row that follows a reading. */
 const READING_EVERY_BYTES = 32 * 1024;
 /** A decoded row takes about this much, however short its encoding is. */
 const ROW_BYTES_MIN = 64;
@@ -41,13 +43,19 @@ export class KeptMemory {
     return this.#unreadBytes >= READING_EVERY_BYTES;
   }
 
-  /** Returns null unless the handler keeps too much. */
-  excess(heap: Heap): Excess | null {
+  /**
+   * Returns null unless the handler keeps too much.
+   *
+   * @param length - The encoded length of the row that the handler gets next.
+   */
+  excess(heap: Heap, length: number): Excess | null {
     this.#unreadBytes = 0;
     const usage = heap.usage();
-    const before = this.#measure(usage);
+    const { keptBytes, roomBytes } = this.#measure(usage);
+    // A large row may need more than the room that is left beyond the usual share.
+    const share = Math.min(KEPT_CHECKED_SHARE, 1 - (DECODED_FACTOR_MAX * length) / roomBytes);
     // If the handler keeps the young objects too, they can fill a small heap in one step.
-    if (before.keptBytes + (usage.young ?? 0) <= KEPT_CHECKED_SHARE * before.roomBytes) return null;
+    if (keptBytes + (usage.young ?? 0) <= Math.max(KEPT_SHARE, share) * roomBytes) return null;
     heap.collect?.();
     const after = this.#measure(heap.usage());
     return after.keptBytes > KEPT_SHARE * after.roomBytes ? after : null;

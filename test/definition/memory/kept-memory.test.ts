@@ -142,6 +142,17 @@ describe('a query', () => {
     }),
   );
 
+  it('fails before a large row that may not fit, but may still keep two thirds', () =>
+    withRows('writes', async ({ api, heap }) => {
+      // Only 10 MiB are free, and one row can take a third of that.
+      heap.limit = () => 100 * MIB;
+      heap.others = 90;
+      await expect(api.read({ kept: 0.08 })).rejects.toMatchObject(TOO_LARGE);
+      heap.collections = 0;
+      expect(await api.read({ kept: 0.066 })).toBe(ROWS);
+      expect(heap.collections).toBe(0);
+    }));
+
   it('gets the room of the garbage that preceded it', () =>
     withRows('writes', async ({ api, heap }) => {
       heap.garbage = 400;
