@@ -18,6 +18,7 @@ describe('an edit of one step', () => {
     ['CREATE TABLE t', 'Create Table If Not Exists [t]'],
     [`${INDEX}; ${UPDATE}`, `BEGIN; ${UPDATE}; ${INDEX}; COMMIT`],
     ['UPDATE t SET', 'ANALYZE; Update "t" Set'],
+    ['RENAME note', 'RENAME COLUMN note'],
   ])('has no effect if %j becomes %j', (from, to) =>
     expect(effectOf([STEP], STEP.replace(from, to))).toBe('none'),
   );
@@ -37,6 +38,21 @@ describe('an edit of one step', () => {
     expect(areSpelledAlike(STEP, STEP.replace(from, to))).toBe(false);
     expect(effectOf([STEP], STEP.replace(from, to))).toEqual({ changes });
   });
+
+  it('has no effect if a DROP TABLE gets IF EXISTS, unless it drops another table', () => {
+    expect(effectOf([TABLE, 'DROP TABLE t'], 'DROP TABLE IF EXISTS t')).toBe('none');
+    expect(effectOf([TABLE, 'DROP TABLE IF EXISTS u'], 'DROP TABLE IF EXISTS v')).toEqual({
+      changes: 'rows',
+    });
+  });
+
+  it.each(['Current_Timestamp', 'Null', 'False', "(DateTime('now'))"])(
+    'has no effect if a formatter capitalizes the default %s',
+    (value) => {
+      const table = (fallback) => `CREATE TABLE t (a DEFAULT ${fallback})`;
+      expect(effectOf([table(value.toLowerCase())], table(value))).toBe('none');
+    },
+  );
 
   it('has an effect if it copies other rows into a new table', () => {
     const copy = 'CREATE TABLE "copy" AS SELECT * FROM t';

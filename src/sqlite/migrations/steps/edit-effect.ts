@@ -170,7 +170,14 @@ function statementsIn(
   return steps.flatMap((step) =>
     statementsOf(String(step))
       .filter(({ tokens }) => !isIgnored(tokens) && isWanted(tokens))
-      .map(({ text, tokens }) => ({ key: JSON.stringify(wordsOf(text)), tokens }))
+      .map(({ text, tokens }) => ({ key: JSON.stringify(withoutOptionalWords(wordsOf(text))), tokens }))
       .toArray(),
   );
+}
+
+/** Neither the `IF EXISTS` of `DROP TABLE` nor the `COLUMN` of `ALTER TABLE` changes what a statement does to rows. */
+function withoutOptionalWords(words: readonly string[]): readonly string[] {
+  if (words.slice(0, 4).join(' ') === 'drop table if exists') return words.toSpliced(2, 2);
+  const at = words[3] === '.' ? 6 : 4;
+  return words[0] === 'alter' && words[at] === 'column' ? words.toSpliced(at, 1) : words;
 }

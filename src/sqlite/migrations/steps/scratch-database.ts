@@ -107,7 +107,7 @@ export class ScratchDatabase implements Disposable {
       ...columns.map(({ type, dflt_value: fallback, ...column }) => ({
         ...column,
         type: wordsOf(String(type)),
-        fallback: casedWordsOf(String(fallback ?? 'NULL')),
+        fallback: wordsOfDefault(String(fallback ?? 'NULL')),
       })),
       ...this.#all(INDEXES, name).map(({ name: own, sql: text, ...index }) => {
         const words = wordsOf(String(text ?? ''));
@@ -122,6 +122,13 @@ export class ScratchDatabase implements Disposable {
   #all(sql: string, ...values: DriverRow[string][]): DriverRow[] {
     return prepare(this.#db, sql).all(...values);
   }
+}
+
+/** A default that is a name stands for that string, so its case counts. That of a keyword or a function does not. */
+function wordsOfDefault(sql: string): string[] {
+  return /^(null|true|false|current_(date|time|timestamp))$|^\w+\s*\(/i.test(sql)
+    ? wordsOf(sql)
+    : casedWordsOf(sql);
 }
 
 function textOf(value: unknown): string {
