@@ -32,7 +32,7 @@ const doubtful = (entries, problem) => ({ entries, problem: expect.stringMatchin
 const current = (entries) => ({ entries, problem: null });
 
 describe('a doubtful list only adds', () => {
-  it.each([[['']], [['\r\n']], [['\ufeff']], [['', '']], [['<html>', '']]])(
+  it.each([[['']], [['\r\n']], [['\ufeff']], [[',\n']], [['', '']], [['<html>', '']]])(
     'a file that becomes blank revives no caller: %j',
     (contents) => expect(listAfter('old\n', ...contents)).toEqual(doubtful(['old'], /has become empty/)),
   );
