@@ -1,4 +1,4 @@
-import { CommandRefused, defineStateMachine, queue, table } from 'kontiki';
+import { CommandRefused, cell, defineStateMachine, queue, table } from 'kontiki';
 import { fc, underFaults } from 'kontiki/lab';
 import { describe, expect, it } from 'vitest';
 import { withRelease } from '../../../lab/user-tests/search/replay-release.ts';
@@ -113,6 +113,46 @@ it('a bug that needs a dead task is found', async () => {
   });
   const message = await failureOf(underFaults({ stateMachine, commands: { remind: fc.constant('a') } }));
   expect(message).toContain("mail.work() [the task 'a' fails until it is dead]");
+});
+
+describe('groups and `taskEnded`', () => {
+  /** Each group remembers the payload of the task that has ended last. */
+  const tenants = (settings, onEnd = (_outcome) => {}) =>
+    defineStateMachine({
+      tables: { jobs: queue(settings), added: cell(0), last: cell([0, 0]), isInOrder: cell(true) },
+      commands: { add: (db, group) => db.jobs.add(db.added.set(db.added.get() + 1), { group: `${group}` }) },
+      taskEnded(db, { task, outcome }) {
+        onEnd(outcome);
+        if (db.last.get()[task.group] > task.payload) db.isInOrder.set(false);
+        db.last.set(db.last.get().with(Number(task.group), task.payload));
+      },
+    });
+  const test = (stateMachine, invariant?) =>
+    underFaults({ stateMachine, commands: { add: fc.nat(1) }, runs: 1, invariant });
+  const isInOrder = (db) => db.isInOrder.get();
+  const runsOneOfEach = (db) => {
+    const running = db.jobs.list({ index: 'state', prefix: ['running'] });
+    return new Set(running.map(({ group }) => group)).size === running.length;
+  };
+
+  it.each([
+    [{ ordered: true }, isInOrder],
+    [{ groupConcurrency: 1 }, runsOneOfEach],
+  ])('an invariant that needs %o holds only with that option', async (settings, invariant) => {
+    await test(tenants(settings), invariant);
+    expect(await failureOf(test(tenants({}), invariant))).toContain(
+      'the invariant is broken, after jobs.work()',
+    );
+  });
+
+  it.each(['succeeded', 'dead'])('a `taskEnded` that throws for the outcome %s is found', async (thrower) => {
+    const stateMachine = tenants({}, (outcome) => {
+      if (outcome === thrower) throw new TypeError('a bug');
+    });
+    expect(await failureOf(test(stateMachine))).toMatch(
+      /`taskEnded` failed with TypeError: a bug, at .*queues\.long/,
+    );
+  });
 });
 
 it('a `leaseEnded` that releases only one row is found', async () => {

@@ -1,6 +1,7 @@
 // A cluster with `replicate: 'writes'` survives these bugs, and only logs them. A test must fail for them.
 import { LEASE_CALL } from '../../../../src/definition/leases/protocol.ts';
 import type { Plan } from '../../../../src/definition/plan.ts';
+import { TASK_ENDED } from '../../../../src/definition/queues/ended-tasks.ts';
 import type { Evaluated } from '../../../../src/definition/writes/evaluation.ts';
 import type { Migration } from '../../../../src/node/base/state-machine.ts';
 import { atSiteOf } from '../../sandbox/call-site.ts';
@@ -23,6 +24,12 @@ export function handlerFault(
       kind: 'throws',
       rule: '`leaseEnded` neither throws nor refuses; otherwise its lease keeps its rows.',
       message: `the end of a lease failed with ${String(failure.cause ?? failure)}${atSiteOf(failure.cause)}`,
+    };
+  if (handler === TASK_ENDED)
+    return {
+      kind: 'throws',
+      rule: '`taskEnded` neither throws nor refuses; otherwise it is retried for ever.',
+      message: `\`taskEnded\` failed with ${String(failure.cause ?? failure)}${atSiteOf(failure.cause)}`,
     };
   return {
     kind: 'throws',
