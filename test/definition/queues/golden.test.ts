@@ -1,40 +1,8 @@
 import { expect, it } from 'vitest';
-import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
-import { decodeRow } from '../../../src/definition/tables/row-reader.ts';
-import { TimerTable } from '../../../src/node/time/timer-table.ts';
 import { goldenFile } from '../../golden-file.ts';
 import { LoneReplica } from '../lone-replica.ts';
+import { DATE, hex, lead, taskIn } from './lone-leader.ts';
 import { office } from './office.ts';
-
-const DATE = Date.UTC(2027, 0);
-const codec = msgpackCodec();
-const hex = (bytes) => Buffer.from(bytes).toString('hex');
-
-/** Leads a replica as the cluster with this id and date, from this index on. */
-function lead(replica, { clusterId = 'first', time = DATE, index = 0 } = {}) {
-  const draft = replica.internals.evaluation.draft({
-    version: 1,
-    clusterId,
-    entryBytesMax: 100_000,
-    timers: new TimerTable(),
-    sequences: new Map(),
-    newStamp: () => ({ time, seed: 'ab'.repeat(32) }),
-    lagMs: () => 0,
-    shortage: () => null,
-  });
-  draft.reset();
-  const entries = [];
-  const apply = ({ entry }) => {
-    entries.push(hex(entry));
-    return replica.apply(entry);
-  };
-  return {
-    entries,
-    call: (name, input, head: unknown = 3) =>
-      apply(draft.open('n1', codec.encode([head, name, input]), false)(index + entries.length)),
-    fire: (timer) => apply(draft.fire(timer, index + entries.length)),
-  };
-}
 
 const start = () => LoneReplica.start(office({ attemptsMax: 1 }), 1);
 const snapshotOf = (replica) => hex(Buffer.concat([...replica.machine.snapshot()]));
@@ -110,9 +78,7 @@ it('groups, stopped claims and deferred ends are written as in their golden file
   await replica.machine.restore([Buffer.from(recorded.snapshot, 'hex')], { version: 1 });
   const { call, fire } = lead(replica, { index: 100, time: DATE + 60_000 });
   const claim = (round, reports) =>
-    call('mail/', [recorded.worker, round, 9, reports])[2].map(
-      (row) => decodeRow(Buffer.from(row).toString('latin1')).payload,
-    );
+    call('mail/', [recorded.worker, round, 9, reports])[2].map((row) => taskIn(row).payload);
   call('breaks', false);
   fire(`#taskEnded:mail/${'ab'.repeat(12)}`);
   call('add', ['revived', { id: 'stopped', group: 'stopped' }]);
@@ -131,7 +97,7 @@ it('the workers and the leases of the golden snapshot continue', async () => {
   const [replica, { owner, worker }] = [await restored(), await golden()];
   const { call, fire } = lead(replica, { index: 100 });
   const [, , [row]] = call('mail/', [worker, 3, 5, []]);
-  expect(decodeRow(Buffer.from(row).toString('latin1'))).toMatchObject({ payload: { to: 'waiting' } });
+  expect(taskIn(row)).toMatchObject({ payload: { to: 'waiting' } });
   for (const lease of [owner, worker]) fire(`#lease:${lease}`);
   expect(replica.db.shards.size).toBe(0);
   expect(replica.db.mail.list({ index: 'state', prefix: ['dead'] }).map(({ id }) => id)).toEqual([
