@@ -35,7 +35,7 @@ export const exitCode = {
    * checks passed.
    */
   undecided: 4,
-  /** `kontiki explore` reached a limit before it had checked every execution. It found no violation. */
+  /** `npm run explore` reached a limit before it had checked every execution. It found no violation. */
   unfinished: 4,
   /** The command was interrupted with Ctrl-C. */
   interrupted: 130,

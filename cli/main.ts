@@ -9,8 +9,7 @@ import { enableCompileCache } from '../src/platform/system/node-compile-cache.ts
  * them loads a user's module.
  */
 function needsSeparateModules([command, ...options]: readonly string[]): boolean {
-  if (command === 'fuzz') return !options.some((option) => /^--machine(=|$)/.test(option));
-  return command === 'zoo' || command === 'explore';
+  return command === 'fuzz' && !options.some((option) => /^--machine(=|$)/.test(option));
 }
 
 enableCompileCache();

@@ -1,19 +1,19 @@
 import { Command } from 'commander';
 import { expect, it } from 'vitest';
 import { addCommand, addParentCommand, type CommandDefinition } from '../../cli/command.ts';
-import { explore } from '../../cli/lab/exploring/commands.ts';
-import { fuzz, zoo } from '../../cli/lab/fuzzing/commands.ts';
+import { fuzz } from '../../cli/lab/fuzzing/commands.ts';
 import { status, upgrade } from '../../cli/operate/cluster/commands.ts';
 import { hosts, hostsRelease } from '../../cli/operate/hosts/commands.ts';
 import { quarantine } from '../../cli/operate/offline/commands.ts';
 import { rows } from '../../cli/operate/rows/commands.ts';
 import { sqlExport } from '../../cli/operate/sql/commands.ts';
+import { explore } from '../../tools/explore/definition.ts';
+import { explore as runExplore } from '../lab/explore/run-explore.ts';
 import { kontiki } from '../support/cli.ts';
 
 const definitions: CommandDefinition[] = [
   explore,
   fuzz,
-  zoo,
   status,
   upgrade,
   hostsRelease,
@@ -61,8 +61,8 @@ it.each([
 });
 
 it('a warning changes neither the output nor the exit code', async () => {
-  expect(await kontiki('explore', '--list', '--time', '1s')).toEqual({
-    ...(await kontiki('explore', '--list')),
+  expect(await runExplore(['--list', '--time', '1s'])).toEqual({
+    ...(await runExplore(['--list'])),
     err: 'Warning: --time has no effect with --list.\n',
   });
 });

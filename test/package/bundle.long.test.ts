@@ -258,13 +258,6 @@ describe('the command line', () => {
     expect(PASSED, stdout).toContain(status);
     expect(readFileSync(join(cwd, `${preload}.log`), 'utf8')).toMatch(/^(.*dist.bundle.*\n){3,}$/);
   });
-
-  it.each(['zoo', 'explore'])('`kontiki %s` loads nothing of the bundle', (command) => {
-    const { output, files } = runRecordingLoads([CLI, command, 'unknown'], cwd, dist);
-    expect(output).toContain('unknown');
-    expect(files).toContain('lab/kontiki-tests/zoo/plant.js');
-    expect(files.filter((file) => file.startsWith('bundle/'))).toEqual([]);
-  });
 });
 
 it.each(['esm', 'cjs'] as const)(

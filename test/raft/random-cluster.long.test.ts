@@ -57,7 +57,7 @@ describe('a cluster of Raft cores under random faults', () => {
         const name = nameOf(fact);
         seen.set(name, (seen.get(name) ?? 0) + 1);
       });
-      expect(failure, `kontiki explore --random --seed ${seed} --runs 1`).toBeNull();
+      expect(failure, `npm run explore -- --random --seed ${seed} --runs 1`).toBeNull();
     }
     for (const [name, least] of Object.entries(expected))
       expect.soft(((seen.get(name) ?? 0) * 100) / count, name).toBeGreaterThanOrEqual(least);

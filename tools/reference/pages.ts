@@ -12,9 +12,6 @@ import { packageFolder } from '../../src/tooling/package.ts';
 
 const MARKER = '<!-- `npm run reference` generates the rest of this page. -->\n';
 
-/** The commands that only test Kontiki itself. `kontiki help --all` lists them, and the internals describe them. */
-const OWN_TEST_COMMANDS = ['zoo', 'explore'];
-
 /** The options that many commands for a running cluster share, beside those of the connection. */
 const SHARED_OPTIONS = ['--service', '--concurrency <n>', '--allow-unrelated-hosts'];
 
@@ -50,8 +47,7 @@ function commandSections(): string[] {
   const neverCalled = (): never => {
     throw new Error('the reference runs no command');
   };
-  const program = defineProgram(nodeEnvironment(), neverCalled, neverCalled, neverCalled);
-  const commands = program.commands.filter((command) => !OWN_TEST_COMMANDS.includes(command.name()));
+  const { commands } = defineProgram(nodeEnvironment(), neverCalled, neverCalled, neverCalled);
   return [...new Set(commands.map((command) => command.helpGroup()))].flatMap((group) => [
     `## ${group.replace(/:$/, '')}`,
     '',

@@ -68,34 +68,6 @@ Exit codes:
   3    a file could not be written`,
 } as const satisfies CommandDefinition;
 
-export const zoo = {
-  name: 'zoo',
-  description:
-    'Mutation testing: plant known bugs in copies of this build, and check that `fuzz` finds them.',
-  parameters: {
-    '[mutants...]':
-      'names of the mutants (builds with one known bug) to test (default: all except those that only the test suite is expected to catch)',
-    '--campaigns <n>': {
-      help: 'number of fuzzing campaigns per mutant, each with its own seed',
-      default: '5',
-    },
-    '--time <duration>': { help: 'time limit of each campaign', default: '60s' },
-    '--seed <n>': { help: 'seed of the first campaign', default: '1' },
-    '--jobs <n>': { help: 'number of mutants to test in parallel', default: '1' },
-    '--no-shrink': 'do not shrink the scenario that caught a mutant',
-  },
-  help: `
-This command tests the lab, while \`kontiki fuzz\` tests the library.
-
-  kontiki zoo half-is-a-majority --campaigns 1
-
-Exit codes:
-  0    every campaign caught its mutant
-  1    a mutant survived a campaign
-  2    invalid input
-  130  interrupted`,
-} as const satisfies CommandDefinition;
-
 export const soak = {
   name: 'soak',
   description: 'Inject random faults into real processes over a long period, and track their resource use.',

@@ -1,4 +1,4 @@
-/** The parts of the explorer that run Raft cores. `kontiki explore` can also load them from a mutated build. */
+/** The parts of the explorer that run Raft cores. `npm run explore` can also load them from a mutated build. */
 
 export { RandomRun } from './random/random-run.ts';
 export { shrink } from './random/shrink.ts';

@@ -1,6 +1,6 @@
 /** A known bug that can be planted (patched) into a copy of the build, to check that the lab detects it. */
 export interface Mutant {
-  /** The name that selects this deliberate bug (mutant) on the command line of `kontiki zoo`. */
+  /** The name that selects this deliberate bug (mutant) on the command line of `npm run zoo`. */
   readonly name: string;
   /** A one-sentence description of the bug. */
   readonly description: string;
@@ -16,7 +16,7 @@ export interface Mutant {
   readonly instrument?: 'fuzz' | 'certify' | 'processes';
   /**
    * Marks a deliberate bug that the general-purpose tools, such as the fuzzer, are not expected to find. A
-   * dedicated test in test/lab/zoo, or a campaign, detects it instead. `kontiki zoo` skips it unless it is
+   * dedicated test in test/lab/zoo, or a campaign, detects it instead. `npm run zoo` skips it unless it is
    * named on the command line.
    */
   readonly testOnly?: true;

@@ -36,7 +36,7 @@ import { staleWatchMutants, watchesMutants } from './mutants/services/watches.ts
 import { writesMutants } from './mutants/services/writes.ts';
 
 /**
- * All deliberate bugs (mutants) for mutation testing, sorted by name. `kontiki zoo` tests them in this order.
+ * All deliberate bugs (mutants) for mutation testing, sorted by name. `npm run zoo` tests them in this order.
  */
 export const mutants: readonly Mutant[] = [
   ...adminMutants,

@@ -12,7 +12,7 @@ function traceFile(text: string): string {
   return path;
 }
 
-describe('kontiki explore', () => {
+describe('npm run explore', () => {
   test('states the bounds, the milestones and that the search finished', async () => {
     const { code, out } = await explore(['pre-vote', '--budget', 'timeouts=2', '--budget', 'messages=9']);
     expect(out).toMatch(/budgets +timeouts=2\n +no budget +heartbeats, crashes, .*duplicates\n/);

@@ -8,7 +8,7 @@ import { testMachine } from '../cli/test-machine.ts';
 import { auditModel } from './equal-successors.ts';
 import { explore } from './run-explore.ts';
 
-describe('kontiki explore with planted bugs', () => {
+describe('npm run explore with planted bugs', () => {
   test.each([
     ['figure-8', 'commit-of-an-old-term', 'commit-quorum', 4],
     ['reads', 'read-without-a-round', 'read-index', 5],
@@ -19,7 +19,7 @@ describe('kontiki explore with planted bugs', () => {
       const found = await explore([scope, '--mutant', mutant], machine);
       expect(found.out).toContain(`of ${checker}, after ${steps} steps`);
       expect(found.out).toContain(
-        `kontiki explore --replay kontiki-reports/${scope}.trace --mutant ${mutant}\n`,
+        `npm run explore -- --replay kontiki-reports/${scope}.trace --mutant ${mutant}\n`,
       );
       expect(found.code).toBe(1);
 

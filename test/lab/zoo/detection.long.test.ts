@@ -318,7 +318,7 @@ it.each(sqliteCases)(
   },
 );
 
-it('every deliberate bug (mutant) that `kontiki zoo` skips by default has a test', () => {
+it('every deliberate bug (mutant) that `npm run zoo` skips by default has a test', () => {
   const tested = [...scenarioCases, ...certificationCases, ...sqliteCases].map(({ mutant }) => mutant);
   const skipped = mutants.filter(({ testOnly }) => testOnly).map(({ name }) => name);
   expect(skipped).not.toEqual([]);

@@ -26,7 +26,7 @@ export class DurableBeforeSend extends ShadowStateChecker implements Checker {
   hasExamined = false;
   readonly #leading = new Map<NodeId, Term>();
 
-  /** The state on which later verdicts depend, for `kontiki explore`. */
+  /** The state on which later verdicts depend, for `npm run explore`. */
   get memory(): unknown {
     return this.#leading;
   }

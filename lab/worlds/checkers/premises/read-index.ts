@@ -22,7 +22,7 @@ export class ReadIndex implements Checker {
     this.#checksLeases = checksLeases;
   }
 
-  /** The state on which later verdicts depend, for `kontiki explore`. */
+  /** The state on which later verdicts depend, for `npm run explore`. */
   get memory(): unknown {
     return [this.#checksLeases, this.#commitIndex, this.#reads];
   }

@@ -32,7 +32,7 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
    */
   #announcedIndex: Index = 0;
 
-  /** The state on which later verdicts depend, for `kontiki explore`. */
+  /** The state on which later verdicts depend, for `npm run explore`. */
   get memory(): unknown {
     return [this.#committed, this.#previous, this.#announcedIndex];
   }

@@ -55,7 +55,7 @@ export class ConfigurationLog {
     return this.#entries.at(-1)?.configuration ?? this.#floor;
   }
 
-  /** The complete record, for `kontiki explore`. */
+  /** The complete record, for `npm run explore`. */
   get memory(): unknown {
     return [this.#floor, this.#entries, this.#missing];
   }

@@ -51,7 +51,7 @@ export class ConfigurationOverlap extends ShadowStateChecker implements Checker 
   readonly #votes = new Map<string, Set<string>>();
   readonly #seen = new Map<NodeId, LastStep>();
 
-  /** The state on which later verdicts depend, for `kontiki explore`. */
+  /** The state on which later verdicts depend, for `npm run explore`. */
   get memory(): unknown {
     const logs = new Map([...this.#logs].map(([id, log]) => [id, log.memory]));
     const committed = [this.#committed, this.#committedIndex, this.#committedTerm];

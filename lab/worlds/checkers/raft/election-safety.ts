@@ -15,7 +15,7 @@ export class ElectionSafety implements Checker {
   readonly #leaders = new Map<Term, { readonly leader: ReplicaId; readonly sinceMs: number }>();
   readonly #running = new Map<NodeId, ReplicaId>();
 
-  /** The state on which later verdicts depend, for `kontiki explore`. */
+  /** The state on which later verdicts depend, for `npm run explore`. */
   get memory(): unknown {
     return [this.#leaders, this.#running];
   }

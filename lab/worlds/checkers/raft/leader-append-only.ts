@@ -18,7 +18,7 @@ export class LeaderAppendOnly extends ShadowStateChecker implements Checker {
   readonly watches = ['opened', 'write', 'step'] as const;
   readonly #leading = new Map<NodeId, { readonly term: Term; cutFrom: Index | null }>();
 
-  /** The state on which later verdicts depend, for `kontiki explore`. */
+  /** The state on which later verdicts depend, for `npm run explore`. */
   get memory(): unknown {
     return this.#leading;
   }

@@ -25,7 +25,7 @@ export class LeaderCompleteness extends ShadowStateChecker implements Checker {
   readonly #commitTerms: { readonly term: Term; through: Index }[] = [];
   readonly #leaders = new Map<NodeId, Term>();
 
-  /** The state on which later verdicts depend, for `kontiki explore`. */
+  /** The state on which later verdicts depend, for `npm run explore`. */
   get memory(): unknown {
     return [this.#committed, this.#commitTerms, this.#leaders];
   }

@@ -43,7 +43,7 @@ export class LogMatching extends ShadowStateChecker implements Checker {
    */
   readonly #replaced = new Map<NodeId, LogTerms>();
 
-  /** The state on which later verdicts depend, for `kontiki explore`. */
+  /** The state on which later verdicts depend, for `npm run explore`. */
   get memory(): unknown {
     // The first writer of an entry that is kept appears only in messages.
     const known = this.#known.map(

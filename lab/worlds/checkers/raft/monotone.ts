@@ -56,7 +56,7 @@ export class Monotone implements Checker {
    */
   readonly #votes = new Map<string, Map<Term, MemberId>>();
 
-  /** The state on which later verdicts depend, for `kontiki explore`. */
+  /** The state on which later verdicts depend, for `npm run explore`. */
   get memory(): unknown {
     return [this.#reached, this.#sentStates, this.#votes];
   }

@@ -30,7 +30,7 @@ export class StateMachineSafety implements Checker {
    */
   readonly #last = new Map<NodeId, Index>();
 
-  /** The state on which later verdicts depend, for `kontiki explore`. */
+  /** The state on which later verdicts depend, for `npm run explore`. */
   get memory(): unknown {
     return [this.#applied.map(({ term, digest }) => [term, digest]), this.#last];
   }

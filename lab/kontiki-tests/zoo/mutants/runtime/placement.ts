@@ -2,7 +2,7 @@ import type { Mutant } from '../../mutant.ts';
 
 const common = { source: 'docs/reference/groups.md', testOnly: true } as const;
 
-/** Bugs in moving groups between hosts. The scenarios of `generatePlacement` detect them, which are too small a share of the fuzzer's for `kontiki zoo`. */
+/** Bugs in moving groups between hosts. The scenarios of `generatePlacement` detect them, which are too small a share of the fuzzer's for `npm run zoo`. */
 export const placementMutants: readonly Mutant[] = [
   {
     ...common,

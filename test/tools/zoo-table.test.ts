@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { zooRow, zooSummary } from '../../../../cli/lab/fuzzing/zoo-table.ts';
+import { zooRow, zooSummary } from '../../tools/zoo/zoo-table.ts';
 
 const caught = (wallMs: number, faults: number | null = null) => ({
   runs: 7,

@@ -1,4 +1,4 @@
-import type { CommandDefinition } from '../../command.ts';
+import type { CommandDefinition } from '../../cli/command.ts';
 
 export const explore = {
   name: 'explore',
@@ -14,9 +14,10 @@ export const explore = {
     '--states <n>': 'stop a search once it has found this many states (default: no limit)',
     '--out <dir>': { help: 'directory for counterexamples', default: 'kontiki-reports' },
     '--replay <file>': 'replay a saved counterexample instead of searching',
-    '--mutant <name>': 'search or replay in a copy of this build that has a bug from `kontiki zoo`',
+    '--mutant <name>': 'search or replay in a copy of this build that has a bug from `npm run zoo`',
     '--zoo': 'check that each scope finds the planted bugs that it is meant to find',
   },
+  lastValueWins: true,
   ignores: [
     { options: ['--time', '--states', '--out'], with: '--list' },
     { options: ['--time', '--states', '--out'], with: '--replay' },
@@ -38,12 +39,12 @@ Budgets: timeouts, heartbeats, crashes, wipes, commands, reads, snapshots,
 changes, aborts, joins, suspicions, duplicates, and messages (in flight at a
 time). Raising one by 1 often makes a search ten times as large.
 
-  kontiki explore --list
-  kontiki explore --random --runs 100000
-  kontiki explore figure-8 reads
-  kontiki explore elections --budget timeouts=3 --time 1h
-  kontiki explore figure-8 --mutant commit-of-an-old-term
-  kontiki explore --replay kontiki-reports/figure-8.trace
+  npm run explore -- --list
+  npm run explore -- --random --runs 100000
+  npm run explore -- figure-8 reads
+  npm run explore -- elections --budget timeouts=3 --time 1h
+  npm run explore -- figure-8 --mutant commit-of-an-old-term
+  npm run explore -- --replay kontiki-reports/figure-8.trace
 
 Exit codes:
   0    every search finished without a violation; with --zoo, found its bug

@@ -1,12 +1,12 @@
-import type { Detection } from '../../../lab/kontiki-tests/zoo/detection.ts';
-import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
-import { table } from '../../../src/tooling/table.ts';
+import type { Detection } from '../../lab/kontiki-tests/zoo/detection.ts';
+import { formatCount, formatCounted } from '../../src/tooling/quantities.ts';
+import { table } from '../../src/tooling/table.ts';
 
 const lineOf = (row: readonly (string | number)[]): string =>
   `${table([row], { rightAligned: [1, 2, 3, 4, 5], widthsMin: [32, 6, 5, 7, 7, 6] })[0]}\n`;
 
 /**
- * The heading of the table that `kontiki zoo` prints, with one row per mutant (a build with one deliberate
+ * The heading of the table that `npm run zoo` prints, with one row per mutant (a build with one deliberate
  * bug).
  */
 export const zooHeading = lineOf(['mutant', 'caught', 'runs', 'seconds', 'slowest', 'faults', 'caught by']);
@@ -32,7 +32,7 @@ export function zooRow(name: string, results: readonly Detection[]): string {
 }
 
 /**
- * Formats the summary below the table of `kontiki zoo`. `all` holds, for each deliberate bug (mutant), the
+ * Formats the summary below the table of `npm run zoo`. `all` holds, for each deliberate bug (mutant), the
  * results of the fuzzing campaigns that searched for it.
  */
 export function zooSummary(all: readonly (readonly Detection[])[]): string {

@@ -2,21 +2,23 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { scheduler } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import * as thisBuild from '../../../lab/kontiki-tests/explore/index.ts';
-import type { Scope } from '../../../lab/kontiki-tests/explore/scope.ts';
-import type { Counterexample, Search } from '../../../lab/kontiki-tests/explore/search.ts';
-import { mutants } from '../../../lab/kontiki-tests/zoo/mutants.ts';
-import { plant } from '../../../lab/kontiki-tests/zoo/plant.ts';
-import { quote } from '../../../lab/reports/report/replay.ts';
-import { packageFolder } from '../../../src/tooling/package.ts';
-import { formatCount, formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
-import { table } from '../../../src/tooling/table.ts';
-import type { ArgumentsOf } from '../../command.ts';
-import { type CliEnvironment, FileRefused, interruptible, refuse } from '../../environment.ts';
-import { type ExitCode, exitCode } from '../../exit-code.ts';
-import { ProgressLine } from '../../progress-line.ts';
-import { scratchFolder } from '../../scratch-folder.ts';
-import type { explore } from './commands.ts';
+import type { ArgumentsOf } from '../../cli/command.ts';
+import { type CliEnvironment, FileRefused, interruptible } from '../../cli/environment.ts';
+import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
+import { escapingEnvironment } from '../../cli/lab/escaping-environment.ts';
+import { ProgressLine } from '../../cli/progress-line.ts';
+import { scratchFolder } from '../../cli/scratch-folder.ts';
+import * as thisBuild from '../../lab/kontiki-tests/explore/index.ts';
+import type { Scope } from '../../lab/kontiki-tests/explore/scope.ts';
+import type { Counterexample, Search } from '../../lab/kontiki-tests/explore/search.ts';
+import { mutants } from '../../lab/kontiki-tests/zoo/mutants.ts';
+import { plant } from '../../lab/kontiki-tests/zoo/plant.ts';
+import { quote } from '../../lab/reports/report/replay.ts';
+import { packageFolder } from '../../src/tooling/package.ts';
+import { formatCount, formatCounted, formatWall } from '../../src/tooling/quantities.ts';
+import { table } from '../../src/tooling/table.ts';
+import { refuseInput } from '../tool.ts';
+import { explore } from './definition.ts';
 import { type ExploreRequest, exploreRequest } from './explore-request.ts';
 import { isHeapNearlyFull } from './heap.ts';
 import { describeProgress, describeResult, describeScope, row, type Stop } from './search-report.ts';
@@ -26,13 +28,15 @@ type Explorer = typeof thisBuild;
 /** The number of states that are expanded between two checks of the limits and of Ctrl-C. */
 const SLICE_STATES = 250;
 
-/** `kontiki explore`: checks every execution of small clusters. */
+/** `npm run explore`: checks every execution of small clusters. */
 export async function exploreCommand(
   args: ArgumentsOf<typeof explore>,
-  env: CliEnvironment,
+  given: CliEnvironment,
 ): Promise<ExitCode> {
+  // A trace is a file from elsewhere, and the output quotes it.
+  const env = escapingEnvironment(given);
   const request = exploreRequest(args, env);
-  if ('problems' in request) return refuse(env, 'explore', request.problems);
+  if ('problems' in request) return refuseInput(env, explore, request.problems);
   if (args.list) {
     const describe = (scope: Scope): string =>
       describeScope(scope) +
@@ -162,7 +166,7 @@ function saveCounterexample(
   try {
     const path = env.writeNewFile(out, `${scope.name}.trace`, text);
     env.print(
-      `To replay it: kontiki explore --replay ${quote(path)}${mutant === null ? '' : ` --mutant ${mutant}`}\n`,
+      `To replay it: npm run explore -- --replay ${quote(path)}${mutant === null ? '' : ` --mutant ${mutant}`}\n`,
     );
   } catch (error) {
     if (!(error instanceof FileRefused)) throw error;

@@ -1,15 +1,15 @@
-import { randomScope } from '../../../lab/kontiki-tests/explore/random/random-scope.ts';
-import { type Budgets, budgetNames, type Scope } from '../../../lab/kontiki-tests/explore/scope.ts';
-import { scopes } from '../../../lab/kontiki-tests/explore/scopes.ts';
-import { parseTrace } from '../../../lab/kontiki-tests/explore/trace.ts';
-import { mutants } from '../../../lab/kontiki-tests/zoo/mutants.ts';
-import { spellingHint } from '../../../src/common/did-you-mean.ts';
-import type { ArgumentsOf } from '../../command.ts';
-import { type CliEnvironment, FileRefused } from '../../environment.ts';
-import { durationOption, integerOption, invalidOption, SEED_MAX } from '../../option-values.ts';
-import type { explore } from './commands.ts';
+import type { ArgumentsOf } from '../../cli/command.ts';
+import { type CliEnvironment, FileRefused } from '../../cli/environment.ts';
+import { durationOption, integerOption, invalidOption, SEED_MAX } from '../../cli/option-values.ts';
+import { randomScope } from '../../lab/kontiki-tests/explore/random/random-scope.ts';
+import { type Budgets, budgetNames, type Scope } from '../../lab/kontiki-tests/explore/scope.ts';
+import { scopes } from '../../lab/kontiki-tests/explore/scopes.ts';
+import { parseTrace } from '../../lab/kontiki-tests/explore/trace.ts';
+import { mutants } from '../../lab/kontiki-tests/zoo/mutants.ts';
+import { spellingHint } from '../../src/common/did-you-mean.ts';
+import type { explore } from './definition.ts';
 
-/** The validated arguments of `kontiki explore`. */
+/** The validated arguments of `npm run explore`. */
 export interface ExploreRequest {
   /** The selected scopes, with the budgets from the command line. */
   readonly scopes: readonly Scope[];

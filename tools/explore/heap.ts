@@ -1,6 +1,6 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { nodeHeap } from '../../../src/platform/system/node-heap.ts';
+import { nodeHeap } from '../../src/platform/system/node-heap.ts';
 
 /** Returns whether a search must stop growing, because Node aborts the process when its heap is full. */
 export function isHeapNearlyFull(): boolean {

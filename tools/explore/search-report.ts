@@ -4,9 +4,9 @@ import {
   budgetOf,
   replicasOf,
   type Scope,
-} from '../../../lab/kontiki-tests/explore/scope.ts';
-import type { Search } from '../../../lab/kontiki-tests/explore/search.ts';
-import { formatCount, formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
+} from '../../lab/kontiki-tests/explore/scope.ts';
+import type { Search } from '../../lab/kontiki-tests/explore/search.ts';
+import { formatCount, formatCounted, formatWall } from '../../src/tooling/quantities.ts';
 
 /** Why a search ended before it had checked every execution. */
 export type Stop = 'time limit' | 'state limit' | 'memory limit' | 'interruption';

@@ -4,33 +4,62 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { Detection } from '../../../lab/kontiki-tests/zoo/detection.ts';
-import type { Mutant } from '../../../lab/kontiki-tests/zoo/mutant.ts';
-import type { MutantRunRequest } from '../../../lab/kontiki-tests/zoo/mutant-run.ts';
-import { mutants } from '../../../lab/kontiki-tests/zoo/mutants.ts';
-import { plant } from '../../../lab/kontiki-tests/zoo/plant.ts';
-import { spellingHint } from '../../../src/common/did-you-mean.ts';
-import type { ArgumentsOf } from '../../command.ts';
-import { type CliEnvironment, interruptible, refuse } from '../../environment.ts';
-import { type ExitCode, exitCode } from '../../exit-code.ts';
-import { durationOption, invalidOption } from '../../option-values.ts';
-import { ProgressLine } from '../../progress-line.ts';
-import { scratchFolder } from '../../scratch-folder.ts';
-import type { zoo } from './commands.ts';
+import type { ArgumentsOf, CommandDefinition } from '../../cli/command.ts';
+import { type CliEnvironment, interruptible } from '../../cli/environment.ts';
+import { type ExitCode, exitCode } from '../../cli/exit-code.ts';
+import { durationOption, invalidOption } from '../../cli/option-values.ts';
+import { ProgressLine } from '../../cli/progress-line.ts';
+import { scratchFolder } from '../../cli/scratch-folder.ts';
+import type { Detection } from '../../lab/kontiki-tests/zoo/detection.ts';
+import type { Mutant } from '../../lab/kontiki-tests/zoo/mutant.ts';
+import type { MutantRunRequest } from '../../lab/kontiki-tests/zoo/mutant-run.ts';
+import { mutants } from '../../lab/kontiki-tests/zoo/mutants.ts';
+import { plant } from '../../lab/kontiki-tests/zoo/plant.ts';
+import { spellingHint } from '../../src/common/did-you-mean.ts';
+import { refuseInput, runTool } from '../tool.ts';
 import { zooHeading, zooRow, zooSummary } from './zoo-table.ts';
+
+const definition = {
+  name: 'zoo',
+  description:
+    'Mutation testing: plant known bugs in copies of this build, and check that `fuzz` finds them.',
+  parameters: {
+    '[mutants...]':
+      'names of the mutants (builds with one known bug) to test (default: all except those that only the test suite is expected to catch)',
+    '--campaigns <n>': {
+      help: 'number of fuzzing campaigns per mutant, each with its own seed',
+      default: '5',
+    },
+    '--time <duration>': { help: 'time limit of each campaign', default: '60s' },
+    '--seed <n>': { help: 'seed of the first campaign', default: '1' },
+    '--jobs <n>': { help: 'number of mutants to test in parallel', default: '1' },
+    '--no-shrink': 'do not shrink the scenario that caught a mutant',
+  },
+  lastValueWins: true,
+  help: `
+This command tests the lab, while \`kontiki fuzz\` tests the library.
+
+  npm run zoo -- half-is-a-majority --campaigns 1
+
+Exit codes:
+  0    every campaign caught its mutant
+  1    a mutant survived a campaign
+  2    invalid input
+  130  interrupted`,
+} as const satisfies CommandDefinition;
 
 const SHRINK_MS = 20_000;
 /**
  * The folder of the running build of Kontiki. Mutation testing creates its copies with deliberate bugs next
  * to this folder, so that they resolve the same npm dependencies.
  */
-const build = fileURLToPath(new URL('../../..', import.meta.url));
+const build = fileURLToPath(new URL('../..', import.meta.url));
 
 /**
- * `kontiki zoo` (mutation testing): inserts each known bug into its own copy of the build, and checks whether
+ * `npm run zoo` (mutation testing): inserts each known bug into its own copy of the build, and checks whether
  * the general-purpose fuzzer finds it.
  */
-export async function zooCommand(args: ArgumentsOf<typeof zoo>, env: CliEnvironment): Promise<ExitCode> {
+async function zooCommand(args: ArgumentsOf<typeof definition>, env: CliEnvironment): Promise<ExitCode> {
   const problems: string[] = [];
   const parseInteger = (option: string, text: string): number => {
     if (!/^[1-9]\d{0,8}$/.test(text)) problems.push(invalidOption(option, text, 'a positive integer'));
@@ -51,7 +80,7 @@ export async function zooCommand(args: ArgumentsOf<typeof zoo>, env: CliEnvironm
   for (const name of args.mutants) {
     if (!known.includes(name)) problems.push(`there is no mutant named ${name}${spellingHint(name, known)}`);
   }
-  if (problems.length > 0) return refuse(env, 'zoo', problems);
+  if (problems.length > 0) return refuseInput(env, definition, problems);
   const selected = mutants.filter(({ name, testOnly }) =>
     args.mutants.length === 0 ? !testOnly : args.mutants.includes(name),
   );
@@ -136,3 +165,5 @@ async function runCampaignInCopy(
   });
   return JSON.parse(stdout) as Detection;
 }
+
+await runTool(definition, zooCommand);
