@@ -1,16 +1,6 @@
 import { types } from 'node:util';
 import { parseTimerName, timerNameOf } from './handler-meta.ts';
-
-/** The second parameter of `migrate`. */
-export interface MigrationMeta<TimerName extends string = string> {
-  readonly timers: {
-    /**
-     * Calls the timer's handler with `id` once the version is active, and the leader's wall clock has reached the date. It
-     * needs `replicate: 'writes'`. The trial fails if that timer is pending with a delay.
-     */
-    set(timer: TimerName, id: string, date: Date): void;
-  };
-}
+import type { MigrationMeta } from './meta.ts';
 
 /** Stores a timer of a migration. @throws Error if that is impossible. */
 export type SetDate = (name: string, dateMs: number) => void;

@@ -4,7 +4,8 @@
 import { CommandRefused, InvalidOptions } from '../../common/errors.ts';
 import { add } from '../queues/queue-methods.ts';
 import { describeDead } from '../queues/queue-status.ts';
-import { claimOf, decodeTask, flawOf, type TaskRow } from '../queues/task-row.ts';
+import { decodeTask } from '../queues/stored-task.ts';
+import { claimOf, flawOf, type TaskRow } from '../queues/task-row.ts';
 import type { TaskTable } from '../queues/task-table.ts';
 import { PREFIX_END, sortKey } from '../tables/sort-key.ts';
 import {

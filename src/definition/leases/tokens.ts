@@ -1,6 +1,6 @@
 import { CommandRefused } from '../../common/errors.ts';
 import type { Stamp } from '../../storage/library-format.ts';
-import type { CallMeta } from '../handler-meta.ts';
+import type { CallMeta } from '../call-meta.ts';
 import type { Database } from '../tables/database.ts';
 import { CELL, type Store } from '../tables/store.ts';
 

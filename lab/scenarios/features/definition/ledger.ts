@@ -4,7 +4,7 @@ import { CommandRefused } from '../../../../src/common/errors.ts';
 import type { VersionRange } from '../../../../src/common/status/node-status.ts';
 import type { ReadonlyTables, Tables } from '../../../../src/definition/db.ts';
 import { defineStateMachine } from '../../../../src/definition/define.ts';
-import type { HandlerMeta } from '../../../../src/definition/handler-meta.ts';
+import type { HandlerMeta } from '../../../../src/definition/meta.ts';
 import { cell, stream, table } from '../../../../src/definition/tables/declarations.ts';
 
 interface Account {

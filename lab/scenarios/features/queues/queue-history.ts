@@ -1,4 +1,5 @@
-import { decodeTask, type TaskRow } from '../../../../src/definition/queues/task-row.ts';
+import { decodeTask } from '../../../../src/definition/queues/stored-task.ts';
+import type { TaskRow } from '../../../../src/definition/queues/task-row.ts';
 import type { Database } from '../../../../src/definition/tables/database.ts';
 import type { Encoded } from '../../../../src/definition/tables/row-writer.ts';
 import { PREFIX_END } from '../../../../src/definition/tables/sort-key.ts';

@@ -4,7 +4,7 @@ import { Weight } from '../../../../../src/common/codec/weight.ts';
 import { CommandRefused } from '../../../../../src/common/errors.ts';
 import type { Tables } from '../../../../../src/definition/db.ts';
 import type { AnyHandlerMeta } from '../../../../../src/definition/handler-meta.ts';
-import type { MigrationMeta } from '../../../../../src/definition/migration-meta.ts';
+import type { MigrationMeta } from '../../../../../src/definition/meta.ts';
 import { stream, table, unique } from '../../../../../src/definition/tables/declarations.ts';
 import { type LedgerOptions, paddingOf, type Transfer } from '../ledger.ts';
 import { PlannedFailure } from '../plain-model.ts';
