@@ -5,7 +5,7 @@ import type { ReplicaLink } from './replica-link.ts';
 /** How long a query waits for a leader that the client has reached before, or has failed to reach. */
 const LEADER_WAIT_MS = 1000;
 
-/** A definition's refusal is encoded as `[0, message, { reason }]` (definition/envelope.ts), so it ends with its reason. */
+/** A definition's refusal is encoded as `[0, message, { reason }]` (definition/base/envelope.ts), so it ends with its reason. */
 const REFUSAL_START = [0x93, 0] as const;
 const REFUSAL_END = 'unknown-query';
 

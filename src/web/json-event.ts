@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import { CommandRefused } from '../common/errors.ts';
-import { fieldOf } from '../definition/refusals.ts';
+import { fieldOf } from '../definition/base/refusals.ts';
 
 interface Loss {
   readonly path: (string | number)[];
@@ -60,7 +60,7 @@ function serialize(value: unknown): Uint8Array | TypeError {
   return new TypeError(`${NOT_JSON}: ${fieldOf('result', loss.path)} is ${loss.problem}`);
 }
 
-/** A result is data (src/definition/data.ts), so it has no functions, classes, cycles or fields that are undefined. */
+/** A result is data (src/definition/base/data.ts), so it has no functions, classes, cycles or fields that are undefined. */
 function lossIn(value: unknown): Loss | null {
   const problem = problemOf(value);
   if (problem !== null) return { path: [], problem };

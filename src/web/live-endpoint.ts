@@ -6,8 +6,8 @@
 //
 // `group` is a hash of the cluster's id. Both it and `version` are null if the watch cannot report the active version.
 import { CommandRefused, KontikiError } from '../common/errors.ts';
+import type { VersionedResult } from '../definition/caller/watches/shared-value.ts';
 import { hashData } from '../definition/tables/row-writer.ts';
-import type { VersionedResult } from '../definition/watches/shared-value.ts';
 import { type EventStreamOptions, EventWriter, type StreamEvent } from './event-writer.ts';
 import { resultErrorOf } from './json-event.ts';
 import { isShutdown, logEnd, loggedResultError, QueryResults, type WatchableQuery } from './query-results.ts';

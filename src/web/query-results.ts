@@ -1,7 +1,11 @@
 import { Closed, CommandRefused } from '../common/errors.ts';
-import { copyData } from '../definition/data.ts';
-import { nextShared, nextVersioned, type VersionedResult } from '../definition/watches/shared-value.ts';
-import type { Watch, WatchOptions } from '../definition/watches/watch.ts';
+import { copyData } from '../definition/base/data.ts';
+import {
+  nextShared,
+  nextVersioned,
+  type VersionedResult,
+} from '../definition/caller/watches/shared-value.ts';
+import type { Watch, WatchOptions } from '../definition/caller/watches/watch.ts';
 import { onAbort } from '../platform/on-abort.ts';
 import { messageOf } from '../platform/thrown-value.ts';
 import type { EventWriter } from './event-writer.ts';

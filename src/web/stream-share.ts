@@ -1,6 +1,6 @@
 import { Overloaded } from '../common/errors.ts';
 import { BASE_BYTES, ONE_STREAM_SHARE, WATCHES_BYTES_MAX, WATCHES_SHARE } from '../common/memory-factors.ts';
-import type { VersionedResult } from '../definition/watches/shared-value.ts';
+import type { VersionedResult } from '../definition/caller/watches/shared-value.ts';
 import { nodeHeap } from '../platform/system/node-heap.ts';
 
 /**

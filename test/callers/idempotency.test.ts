@@ -1,7 +1,7 @@
 import { defineStateMachine, hooks, table } from 'kontiki';
 import { describe, expect, it } from 'vitest';
 import { heapWithLimit } from '../../lab/worlds/world/simulated/engine/heap.ts';
-import { definedHooksOf } from '../../src/definition/internals.ts';
+import { definedHooksOf } from '../../src/definition/replica/plugin/internals.ts';
 import { hashData } from '../../src/definition/tables/row-writer.ts';
 import { simulatedHeap } from '../../src/platform/heap.ts';
 import { play } from './named-clients.ts';

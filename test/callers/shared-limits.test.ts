@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { heapWithLimit } from '../../lab/worlds/world/simulated/engine/heap.ts';
-import { nextShared } from '../../src/definition/watches/shared-value.ts';
+import { nextShared } from '../../src/definition/caller/watches/shared-value.ts';
 import { simulatedHeap } from '../../src/platform/heap.ts';
 import { play } from './named-clients.ts';
 import { defineNotes } from './support.ts';

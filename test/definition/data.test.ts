@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { asData, copyData, DEPTH_MAX } from '../../src/definition/data.ts';
-import { KEEP_MS_MAX, openEnvelope } from '../../src/definition/envelope.ts';
-import { fieldOf } from '../../src/definition/refusals.ts';
-import { outputOf } from '../../src/definition/standard-schema.ts';
+import { asData, copyData, DEPTH_MAX } from '../../src/definition/base/data.ts';
+import { KEEP_MS_MAX, openEnvelope } from '../../src/definition/base/envelope.ts';
+import { fieldOf } from '../../src/definition/base/refusals.ts';
+import { outputOf } from '../../src/definition/base/standard-schema.ts';
 import { refusalOf } from './lone-replica.ts';
 
 const nested = (levels: number): unknown => (levels === 0 ? 0 : { a: nested(levels - 1) });

@@ -1,6 +1,6 @@
 import { decodeItems, encodeItems } from 'kontiki';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { copyData } from '../../src/definition/data.ts';
+import { copyData } from '../../src/definition/base/data.ts';
 
 afterEach(() => void vi.useRealTimers());
 

@@ -2,7 +2,7 @@
 // Never change the definition or the calls: add a new program for a new format.
 import { createHash } from 'node:crypto';
 import { msgpackCodec } from '../../dist/src/common/codec/command-codec.js';
-import { callOf } from '../../dist/src/definition/call-sender.js';
+import { callOf } from '../../dist/src/definition/caller/call-sender.js';
 import { planOfDefinition } from '../../dist/src/definition/define.js';
 import {
   CommandRefused,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { copyData } from '../../src/definition/data.ts';
+import { copyData } from '../../src/definition/base/data.ts';
 import { asRow } from '../../src/definition/tables/row-limits.ts';
 import { encodeRow, ROW_BYTES_MAX } from '../../src/definition/tables/row-writer.ts';
 

@@ -1,7 +1,7 @@
 import { msgpackCodec } from '../../src/common/codec/command-codec.ts';
-import { callOf } from '../../src/definition/call-sender.ts';
+import { callOf } from '../../src/definition/caller/call-sender.ts';
 import { planOfDefinition } from '../../src/definition/define.ts';
-import { definedHooksOf } from '../../src/definition/internals.ts';
+import { definedHooksOf } from '../../src/definition/replica/plugin/internals.ts';
 import { hooks } from '../../src/index.ts';
 import { pluginOf } from '../../src/node/runtime/plugin.ts';
 import { TimedState } from '../../src/node/time/timed-state.ts';

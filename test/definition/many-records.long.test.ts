@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { IdempotentCalls } from '../../src/definition/idempotency.ts';
+import { IdempotentCalls } from '../../src/definition/replica/handlers/idempotency.ts';
 import { Database } from '../../src/definition/tables/database.ts';
 import { digestOf, restore, snapshotOf } from '../../src/definition/tables/snapshot.ts';
 

@@ -2,7 +2,7 @@ import { deepStrictEqual } from 'node:assert/strict';
 import * as fc from 'fast-check';
 import { CommandRefused, cell, decodeItems, defineStateMachine, encodeItems, table, unique } from 'kontiki';
 import { expect, it } from 'vitest';
-import { asData, copyData } from '../../src/definition/data.ts';
+import { asData, copyData } from '../../src/definition/base/data.ts';
 import { Database } from '../../src/definition/tables/database.ts';
 import { finish, mix } from '../../src/definition/tables/hash.ts';
 import { decodeRow } from '../../src/definition/tables/row-reader.ts';

@@ -9,7 +9,7 @@ import * as sqlite from 'kontiki/sqlite';
 import * as storage from 'kontiki/storage';
 import * as transport from 'kontiki/transport';
 import { onTestFinished, type TestContext } from 'vitest';
-import { definedHooksOf } from '../../src/definition/internals.ts';
+import { definedHooksOf } from '../../src/definition/replica/plugin/internals.ts';
 import { builtRelease, noHistory, previousRelease, type ReleaseName } from '../../tools/releases.ts';
 
 export const current = {

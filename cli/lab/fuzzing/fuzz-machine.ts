@@ -6,7 +6,7 @@ import { StateMachineAtFault } from '../../../lab/user-tests/under-faults/fault.
 import type { AnyStateMachine, UnderFaultsOptions } from '../../../lab/user-tests/under-faults/options.ts';
 import { underFaultsWithin } from '../../../lab/user-tests/under-faults/under-faults.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
-import { isDefinition } from '../../../src/definition/internals.ts';
+import { isDefinition } from '../../../src/definition/replica/plugin/internals.ts';
 import { printable } from '../../../src/platform/printable.ts';
 import { formatCounted, formatWall } from '../../../src/tooling/quantities.ts';
 import { typeScriptHint } from '../../../src/tooling/typescript-hint.ts';

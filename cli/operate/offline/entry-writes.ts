@@ -1,12 +1,12 @@
-// Shows what a handler did, from an entry of a definition with `replicate: 'writes'` (src/definition/writes/entry.ts).
+// Shows what a handler did, from an entry of a definition with `replicate: 'writes'` (src/definition/protocol/writes-entry.ts).
 import { types } from 'node:util';
 import { untrustedMsgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import { ItemReader } from '../../../src/common/items/item-reader.ts';
-import type { KeyParts } from '../../../src/definition/admin/protocol.ts';
-import { looksLikeCell, partsOf } from '../../../src/definition/admin/selection.ts';
+import type { KeyParts } from '../../../src/definition/protocol/admin.ts';
+import { isWritesEntry } from '../../../src/definition/protocol/writes-entry.ts';
+import { looksLikeCell, partsOf } from '../../../src/definition/replica/admin/selection.ts';
+import { writesIn } from '../../../src/definition/replica/writes/row-writes.ts';
 import { itemOf } from '../../../src/definition/tables/row-writer.ts';
-import { isWritesEntry } from '../../../src/definition/writes/entry.ts';
-import { writesIn } from '../../../src/definition/writes/row-writes.ts';
 import { formatKey, formatValue } from '../rows/row-text.ts';
 
 export interface HandlerWrites {

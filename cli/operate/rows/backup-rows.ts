@@ -1,9 +1,9 @@
 import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
 import { isOfItems } from '../../../src/common/items/items.ts';
-import type { Selection, TableSummary } from '../../../src/definition/admin/protocol.ts';
-import { rangeOf, unknownTable } from '../../../src/definition/admin/selection.ts';
-import { forEachRow, type OnRow } from '../../../src/definition/admin/snapshot-rows.ts';
+import type { Selection, TableSummary } from '../../../src/definition/protocol/admin.ts';
+import { rangeOf, unknownTable } from '../../../src/definition/replica/admin/selection.ts';
+import { forEachRow, type OnRow } from '../../../src/definition/replica/admin/snapshot-rows.ts';
 import { type Encoded, encodeRow } from '../../../src/definition/tables/row-writer.ts';
 import { readSnapshotHead } from '../../../src/node/snapshots/snapshot-head.ts';
 import { nodeDisk } from '../../../src/platform/files/node-disk.ts';

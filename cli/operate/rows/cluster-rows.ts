@@ -19,7 +19,7 @@ import type {
   TableSummary,
   TaskBatch,
   TaskSurvey,
-} from '../../../src/definition/admin/protocol.ts';
+} from '../../../src/definition/protocol/admin.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
 import { groupCallerFor } from '../cluster/admin-command.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';

@@ -1,4 +1,4 @@
-import type { Correction, Preview } from '../../../src/definition/admin/protocol.ts';
+import type { Correction, Preview } from '../../../src/definition/protocol/admin.ts';
 import { table } from '../../../src/tooling/table.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { CommandFailed } from '../cluster/failures.ts';

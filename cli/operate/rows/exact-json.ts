@@ -1,4 +1,4 @@
-import { DEPTH_MAX } from '../../../src/definition/data.ts';
+import { DEPTH_MAX } from '../../../src/definition/base/data.ts';
 import { messageOf } from '../../environment.ts';
 import { InvalidInput } from '../cluster/failures.ts';
 import { endOfString, type JsonScan, scanJson } from './json-scan.ts';

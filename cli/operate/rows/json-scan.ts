@@ -1,6 +1,6 @@
 // Finds in the text of a row what `JSON.parse` would lose silently, or could not survive. The scan runs first, takes linear time,
 // and does not check the syntax. Strings are skipped without a regular expression, whose stack millions of escapes would overflow.
-import { DEPTH_MAX } from '../../../src/definition/data.ts';
+import { DEPTH_MAX } from '../../../src/definition/base/data.ts';
 import { ROW_BYTES_MAX } from '../../../src/definition/tables/row-writer.ts';
 import { shortened } from './shortened.ts';
 

@@ -4,7 +4,7 @@ import type {
   KeyParts,
   Selection,
   TableSummary,
-} from '../../../src/definition/admin/protocol.ts';
+} from '../../../src/definition/protocol/admin.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import { table } from '../../../src/tooling/table.ts';
 import type { CliEnvironment } from '../../environment.ts';

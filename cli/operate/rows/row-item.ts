@@ -1,6 +1,6 @@
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { ItemReader } from '../../../src/common/items/item-reader.ts';
-import { asDecodedData } from '../../../src/definition/data.ts';
+import { asDecodedData } from '../../../src/definition/base/data.ts';
 import { encodeRow, itemOf, ROW_BYTES_MAX } from '../../../src/definition/tables/row-writer.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
 import { InvalidInput } from '../cluster/failures.ts';

@@ -1,4 +1,4 @@
-import type { Selection, TableSummary } from '../../../src/definition/admin/protocol.ts';
+import type { Selection, TableSummary } from '../../../src/definition/protocol/admin.ts';
 
 /** A running cluster or a backup. */
 export interface RowSource {

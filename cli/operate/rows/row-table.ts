@@ -1,4 +1,4 @@
-import { partsOf } from '../../../src/definition/admin/selection.ts';
+import { partsOf } from '../../../src/definition/replica/admin/selection.ts';
 import { shortened, table } from '../../../src/tooling/table.ts';
 import { formatKey, formatValue, hasFields } from './row-text.ts';
 

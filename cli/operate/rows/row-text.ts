@@ -2,8 +2,8 @@
 // of the row whose name begins with `$` gets a second one, so the text gives back exactly the data that it was made from.
 
 import { types } from 'node:util';
-import type { KeyParts } from '../../../src/definition/admin/protocol.ts';
-import { fieldOf } from '../../../src/definition/refusals.ts';
+import { fieldOf } from '../../../src/definition/base/refusals.ts';
+import type { KeyParts } from '../../../src/definition/protocol/admin.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
 import { printable } from '../../../src/platform/printable.ts';
 import { InvalidInput } from '../cluster/failures.ts';

@@ -1,4 +1,4 @@
-import type { IndexSelection, Selection } from '../../../src/definition/admin/protocol.ts';
+import type { IndexSelection, Selection } from '../../../src/definition/protocol/admin.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, interruptible } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';

@@ -1,4 +1,4 @@
-import type { ChangedPause } from '../../../src/definition/admin/protocol.ts';
+import type { ChangedPause } from '../../../src/definition/protocol/admin.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';

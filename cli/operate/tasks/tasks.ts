@@ -1,4 +1,4 @@
-import type { DeadTasks, KeyParts, TaskSurvey } from '../../../src/definition/admin/protocol.ts';
+import type { DeadTasks, KeyParts, TaskSurvey } from '../../../src/definition/protocol/admin.ts';
 import { sha256Of } from '../../../src/platform/bytes/digest.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import { table } from '../../../src/tooling/table.ts';

@@ -1,5 +1,5 @@
-import { LEASE_CALL } from '../../../src/definition/leases/protocol.ts';
-import { addressIn } from '../../../src/definition/queues/protocol.ts';
+import { LEASE_CALL } from '../../../src/definition/protocol/leases.ts';
+import { addressIn } from '../../../src/definition/protocol/queues.ts';
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../../src/service/options.ts';

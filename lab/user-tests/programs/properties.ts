@@ -1,5 +1,5 @@
 import { isPromise } from 'node:util/types';
-import { definedHooksOf } from '../../../src/definition/internals.ts';
+import { definedHooksOf } from '../../../src/definition/replica/plugin/internals.ts';
 import { hooks, type StateMachineHooks } from '../../../src/node/base/state-machine.ts';
 import { enterThread } from '../sandbox/application/thread-environment.ts';
 import { formatLength } from '../search/print.ts';

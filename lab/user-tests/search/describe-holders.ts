@@ -1,7 +1,7 @@
 // Formats the calls with which the library keeps a lease or works on a queue. Their names and inputs would mean nothing to a user.
-import { type Envelope, originOf } from '../../../src/definition/envelope.ts';
-import { LEASE_CALL } from '../../../src/definition/leases/protocol.ts';
-import { addressIn, isRound, type Report } from '../../../src/definition/queues/protocol.ts';
+import { type Envelope, originOf } from '../../../src/definition/base/envelope.ts';
+import { LEASE_CALL } from '../../../src/definition/protocol/leases.ts';
+import { addressIn, isRound, type Report } from '../../../src/definition/protocol/queues.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
 
 /** The name of the command with which `underFaults` uses up the attempts of a task. */

@@ -1,5 +1,5 @@
-import { isEnvelope, originOf } from '../../../src/definition/envelope.ts';
-import { NO_ORIGIN } from '../../../src/definition/origin.ts';
+import { isEnvelope, originOf } from '../../../src/definition/base/envelope.ts';
+import { NO_ORIGIN } from '../../../src/definition/base/origin.ts';
 import { inspectContent } from '../../support/revealed.ts';
 import { describeFence, describeHoldersCall } from './describe-holders.ts';
 

@@ -1,4 +1,4 @@
-import { EXPIRY_TIMER } from '../../../src/definition/idempotency.ts';
+import { EXPIRY_TIMER } from '../../../src/definition/replica/handlers/idempotency.ts';
 import type { TimedState } from '../../../src/node/time/timed-state.ts';
 import type { PendingTimer } from '../../../src/node/time/timer-queue.ts';
 import type { TimerTable } from '../../../src/node/time/timer-table.ts';

@@ -1,4 +1,4 @@
-import type { Envelope } from '../../../src/definition/envelope.ts';
+import type { Envelope } from '../../../src/definition/base/envelope.ts';
 import type { ShownCall } from '../../worlds/world/results/shown-call.ts';
 import { withSandbox } from '../sandbox/sandbox.ts';
 import { observeSources } from '../sandbox/state-machine/observe-sources.ts';

@@ -3,7 +3,7 @@ import { CommandRefused } from '../../../src/common/errors.ts';
 import type { Delivery, SubscribeOptions } from '../../../src/common/subscriptions/subscription.ts';
 import { isWatching } from '../../../src/common/watches/feeds.ts';
 import { type WatchedResult, watchedCall } from '../../../src/common/watches/protocol.ts';
-import type { Outcome } from '../../../src/definition/envelope.ts';
+import type { Outcome } from '../../../src/definition/base/envelope.ts';
 import type { ShownCall } from '../../worlds/world/results/shown-call.ts';
 import { printBriefly, printedAsCall } from '../search/print.ts';
 import { textOf } from '../under-faults/cluster/calls.ts';

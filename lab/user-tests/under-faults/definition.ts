@@ -2,8 +2,8 @@
 
 import { spellingHint } from '../../../src/common/did-you-mean.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
+import { type Plan, whyNoReplay } from '../../../src/definition/declaration/plan.ts';
 import { type Definition, planOfDefinition } from '../../../src/definition/define.ts';
-import { type Plan, whyNoReplay } from '../../../src/definition/plan.ts';
 import { formatValue, isOptions } from '../../../src/raft/option-validation.ts';
 import { CallGenerators } from './calls/call-generators.ts';
 import { DrawnOrigins, type OriginOptions, originProblems } from './calls/drawn-origins.ts';

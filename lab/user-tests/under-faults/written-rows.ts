@@ -1,6 +1,6 @@
 // Shows what the step that has broken an invariant did to a definition's tables. It compares them with a copy from before the
 // step, which works for replayed commands, replicated writes, timers and migrations alike.
-import { looksLikeCell } from '../../../src/definition/admin/selection.ts';
+import { looksLikeCell } from '../../../src/definition/replica/admin/selection.ts';
 import { decodeRow } from '../../../src/definition/tables/row-reader.ts';
 import { PREFIX_END } from '../../../src/definition/tables/sort-key.ts';
 import { Tree } from '../../../src/definition/tables/tree.ts';

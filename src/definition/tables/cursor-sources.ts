@@ -1,4 +1,4 @@
-import { asData } from '../data.ts';
+import { asData } from '../base/data.ts';
 import { type Encoded, encodeRow } from './row-writer.ts';
 
 /** Of a query that reads more than twice as many rows, only so many of the first and of the latest are sure to count. */

@@ -1,6 +1,6 @@
 import { messageOf } from '../../platform/thrown-value.ts';
-import { duplicateKey } from '../refusals.ts';
-import { uniqueFunctionOf } from './declarations.ts';
+import { duplicateKey } from '../base/refusals.ts';
+import { uniqueFunctionOf } from '../declaration/tables.ts';
 import type { SortedEntry } from './entry-sorter.ts';
 import { twinsOf } from './key-twins.ts';
 import { mistypedKey } from './mistakes.ts';

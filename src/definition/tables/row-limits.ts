@@ -5,7 +5,7 @@ import { CommandFailed } from '../../common/errors.ts';
 import { ItemReader } from '../../common/items/item-reader.ts';
 import type { WeightLimit } from '../../common/requests/weight-limit.ts';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
-import { asData, checkData, DEPTH_MAX } from '../data.ts';
+import { asData, checkData, DEPTH_MAX } from '../base/data.ts';
 import { ROW_BYTES_MAX } from './row-writer.ts';
 
 /** A handler's failure that its caller gets as it is. */

@@ -2,12 +2,12 @@
 import { ChunkReader } from '../../common/chunk-reader.ts';
 import { untrustedMsgpackCodec } from '../../common/codec/command-codec.ts';
 import { parseSessionRecord } from '../../common/sessions/session-record.ts';
-import { forEachInternalRow } from '../../definition/admin/snapshot-rows.ts';
-import { LEASES_TABLE, type LeaseRow } from '../../definition/leases/lease-table.ts';
-import { TOKENS_TABLE } from '../../definition/leases/tokens.ts';
+import { ENTRY_FORMAT, rowWritesOf, type WritesEntry } from '../../definition/protocol/writes-entry.ts';
+import { forEachInternalRow } from '../../definition/replica/admin/snapshot-rows.ts';
+import { LEASES_TABLE, type LeaseRow } from '../../definition/replica/leases/lease-table.ts';
+import { TOKENS_TABLE } from '../../definition/replica/leases/tokens.ts';
+import { writesIn } from '../../definition/replica/writes/row-writes.ts';
 import { decodeRow } from '../../definition/tables/row-reader.ts';
-import { ENTRY_FORMAT, rowWritesOf, type WritesEntry } from '../../definition/writes/entry.ts';
-import { writesIn } from '../../definition/writes/row-writes.ts';
 import { readSnapshotHead } from '../../node/snapshots/snapshot-head.ts';
 import { bufferOf } from '../../platform/bytes/buffer-of.ts';
 import type { Entry } from '../../raft/log/entry.ts';

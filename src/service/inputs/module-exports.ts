@@ -1,6 +1,6 @@
 // The service finds a module's exports by their names, so it would start without a state machine that has another name.
 import { InvalidOptions } from '../../common/errors.ts';
-import { isDefinition } from '../../definition/internals.ts';
+import { isDefinition } from '../../definition/replica/plugin/internals.ts';
 import type { MemberModule } from '../options.ts';
 
 const HOOKS = ['machine', 'node', 'tls'] as const;

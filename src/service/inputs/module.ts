@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { InvalidOptions } from '../../common/errors.ts';
 import type { Definition } from '../../definition/define.ts';
-import { isDefinition } from '../../definition/internals.ts';
+import { isDefinition } from '../../definition/replica/plugin/internals.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import type { MemberModule, ServiceGroup, ServiceOptions } from '../options.ts';

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { log, type PlainLogger } from '../../common/plain-logger.ts';
-import type { InputChecks } from '../../definition/input-checks.ts';
+import type { InputChecks } from '../../definition/replica/handlers/input-checks.ts';
 import { asError } from '../../platform/thrown-value.ts';
 
 /**

@@ -2,7 +2,7 @@
 // Usage: node --expose-gc measure-rows.mjs SEED DRAWN_SHAPES
 import { AnswerScale } from '../../../dist/src/common/codec/answer-scale.js';
 import { msgpackCodec } from '../../../dist/src/common/codec/command-codec.js';
-import { copyData } from '../../../dist/src/definition/data.js';
+import { copyData } from '../../../dist/src/definition/base/data.js';
 import { decodeRow, hasSlices } from '../../../dist/src/definition/tables/row-reader.js';
 import { encodeRow } from '../../../dist/src/definition/tables/row-writer.js';
 import { weightOfResults } from '../../../dist/src/sqlite/database/protocol/refusals.js';

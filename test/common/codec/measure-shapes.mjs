@@ -4,7 +4,7 @@ import { msgpackCodec, untrustedMsgpackCodec } from '../../../dist/src/common/co
 import { weightOfEncoded } from '../../../dist/src/common/codec/weight.js';
 import { ItemReader } from '../../../dist/src/common/items/item-reader.js';
 import { copyPlain } from '../../../dist/src/common/plain-copy.js';
-import { copyData } from '../../../dist/src/definition/data.js';
+import { copyData } from '../../../dist/src/definition/base/data.js';
 import { decodeRow } from '../../../dist/src/definition/tables/row-reader.js';
 import { encodeRow, itemOf } from '../../../dist/src/definition/tables/row-writer.js';
 import { memoryOf } from './memory-of.mjs';

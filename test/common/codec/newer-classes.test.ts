@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { msgpackCodec, storedValueCodec } from '../../../src/common/codec/command-codec.ts';
 import { ValueRefused } from '../../../src/common/errors.ts';
-import { asData, asDecodedData, copyData } from '../../../src/definition/data.ts';
+import { asData, asDecodedData, copyData } from '../../../src/definition/base/data.ts';
 
 const TEXTS = {
   Instant: '2020-01-02T03:04:05.123456789Z',

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { MigrationSlot } from '../../../src/definition/replica/memory/migration-slot.ts';
-import { slotQueueOf } from '../../../src/definition/replica/memory/slot-queue.ts';
+import { MigrationSlot } from '../../../src/definition/replica/plugin/memory/migration-slot.ts';
+import { slotQueueOf } from '../../../src/definition/replica/plugin/memory/slot-queue.ts';
 import { ThreadMemory } from '../../../src/node/memory/thread-memory.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { QueueEntry } from '../../../src/definition/queues/queue-entry.ts';
+import { QueueEntry } from '../../../src/definition/replica/queues/queue-entry.ts';
 import { bug, eventsOf } from '../writes/shop.ts';
 import { office, play } from './office.ts';
 

@@ -1,6 +1,6 @@
 import { snapshotPolicy } from 'kontiki';
 import { expect, it } from 'vitest';
-import { definedHooksOf } from '../../../src/definition/internals.ts';
+import { definedHooksOf } from '../../../src/definition/replica/plugin/internals.ts';
 import { hooks } from '../../../src/index.ts';
 import { VirtualClient } from '../../client/virtual-client.ts';
 import { SimulatedHosts } from '../../support/simulated-hosts.ts';

@@ -2,7 +2,7 @@ import { cell, defineStateMachine, table } from 'kontiki';
 import { connect } from 'kontiki/client';
 import { describe, expect, it } from 'vitest';
 import { heapWithLimit } from '../../../lab/worlds/world/simulated/engine/heap.ts';
-import { nextShared } from '../../../src/definition/watches/shared-value.ts';
+import { nextShared } from '../../../src/definition/caller/watches/shared-value.ts';
 import { simulatedHeap } from '../../../src/platform/heap.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';
 import { Viewer } from './board.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { RerunSchedule } from '../../../src/definition/replica/watches/rerun-schedule.ts';
+import { RerunSchedule } from '../../../src/definition/replica/plugin/watches/rerun-schedule.ts';
 import { withChannel } from '../../client/manual-channel.ts';
 import { Total } from '../../node/nodes.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';

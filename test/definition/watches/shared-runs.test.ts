@@ -3,7 +3,7 @@ import { connect } from 'kontiki/client';
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { heapWithLimit } from '../../../lab/worlds/world/simulated/engine/heap.ts';
-import { nextShared, nextVersioned } from '../../../src/definition/watches/shared-value.ts';
+import { nextShared, nextVersioned } from '../../../src/definition/caller/watches/shared-value.ts';
 import { simulatedHeap } from '../../../src/platform/heap.ts';
 import { withCluster } from '../cluster.ts';
 import { Viewer, withBoard } from './board.ts';

@@ -5,7 +5,7 @@ import { simulate } from 'kontiki/lab';
 import { transformSync } from 'rolldown/utils';
 import { expect, it } from 'vitest';
 import * as zod from 'zod';
-import { definedHooksOf } from '../../../src/definition/internals.ts';
+import { definedHooksOf } from '../../../src/definition/replica/plugin/internals.ts';
 import * as kontiki from '../../../src/index.ts';
 import { blocksOf } from '../../support/doc-programs.ts';
 import { deploy, withCluster } from '../cluster.ts';

@@ -1,6 +1,6 @@
 import { table } from 'kontiki';
 import { expect, it } from 'vitest';
-import { settle } from '../../../src/definition/envelope.ts';
+import { settle } from '../../../src/definition/base/envelope.ts';
 import { TimerTable } from '../../../src/node/time/timer-table.ts';
 import { goldenFile } from '../../golden-file.ts';
 import { deploy, withCluster } from '../cluster.ts';

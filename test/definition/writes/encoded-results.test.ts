@@ -3,9 +3,9 @@ import * as fc from 'fast-check';
 import { defineStateMachine, hooks, stream, table } from 'kontiki';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
-import { copyData } from '../../../src/definition/data.ts';
-import { definedHooksOf } from '../../../src/definition/internals.ts';
-import { splitEntry } from '../../../src/definition/writes/split-entry.ts';
+import { copyData } from '../../../src/definition/base/data.ts';
+import { definedHooksOf } from '../../../src/definition/replica/plugin/internals.ts';
+import { splitEntry } from '../../../src/definition/replica/writes/split-entry.ts';
 import { EncodedResult } from '../../../src/node/sessions/encoded-result.ts';
 import { withCluster } from '../cluster.ts';
 

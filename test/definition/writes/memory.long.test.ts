@@ -1,6 +1,6 @@
 import { hooks, table } from 'kontiki';
 import { describe, expect, it } from 'vitest';
-import { definedHooksOf } from '../../../src/definition/internals.ts';
+import { definedHooksOf } from '../../../src/definition/replica/plugin/internals.ts';
 import { withCluster } from '../cluster.ts';
 import { eventsOf, failure, shop } from './shop.ts';
 import { nearlyFill, restartWithHeaps, text } from './small-heaps.ts';

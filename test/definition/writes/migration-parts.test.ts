@@ -1,6 +1,6 @@
 import { hooks } from 'kontiki';
 import { expect, it } from 'vitest';
-import { definedHooksOf } from '../../../src/definition/internals.ts';
+import { definedHooksOf } from '../../../src/definition/replica/plugin/internals.ts';
 import { parseContentRecord } from '../../../src/storage/library-format.ts';
 import { stillHeld } from '../../support/garbage.ts';
 import { VirtualCluster } from '../../support/virtual-cluster.ts';

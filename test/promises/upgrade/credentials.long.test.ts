@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import type { CallTarget } from '../../../src/definition/call-target.ts';
+import type { CallTarget } from '../../../src/definition/caller/call-target.ts';
 import { testMachine } from '../../lab/cli/test-machine.ts';
 import { endpointsOf } from '../../service/support.ts';
 import { runCli } from '../../support/cli.ts';

@@ -1,6 +1,6 @@
 import { expect, it, type TestContext } from 'vitest';
 import { runProgram } from '../../../cli/program.ts';
-import { nextShared, nextVersioned } from '../../../src/definition/watches/shared-value.ts';
+import { nextShared, nextVersioned } from '../../../src/definition/caller/watches/shared-value.ts';
 import { previousRelease } from '../../../tools/releases.ts';
 import { testMachine } from '../../lab/cli/test-machine.ts';
 import { closedLater, current, directions, type Library, loadPrevious, releaseFolder } from '../libraries.ts';

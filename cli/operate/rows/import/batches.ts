@@ -1,4 +1,4 @@
-import { IMPORT_ROWS_MAX } from '../../../../src/definition/admin/protocol.ts';
+import { IMPORT_ROWS_MAX } from '../../../../src/definition/protocol/admin.ts';
 import { formatCount } from '../../../../src/tooling/quantities.ts';
 import { BadLine, type InputRow, rowsIn } from './input-rows.ts';
 import type { InputText } from './input-text.ts';

@@ -1,5 +1,5 @@
-import type { TableSummary } from '../../../../src/definition/admin/protocol.ts';
-import { unknownTable } from '../../../../src/definition/admin/selection.ts';
+import type { TableSummary } from '../../../../src/definition/protocol/admin.ts';
+import { unknownTable } from '../../../../src/definition/replica/admin/selection.ts';
 import { type ExitCode, exitCode } from '../../../exit-code.ts';
 import type { ClusterContext } from '../../cluster/cluster-command.ts';
 import { CommandFailed, type Failure, failureOf, InvalidInput } from '../../cluster/failures.ts';

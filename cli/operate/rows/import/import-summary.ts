@@ -3,7 +3,7 @@ import {
   type ImportedBatch,
   type KeyParts,
   type TableSummary,
-} from '../../../../src/definition/admin/protocol.ts';
+} from '../../../../src/definition/protocol/admin.ts';
 import { formatCount, formatCounted } from '../../../../src/tooling/quantities.ts';
 import { formatKey, tagged } from '../row-text.ts';
 import type { InputRow } from './input-rows.ts';

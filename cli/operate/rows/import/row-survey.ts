@@ -1,4 +1,4 @@
-import type { CheckedBatch } from '../../../../src/definition/admin/protocol.ts';
+import type { CheckedBatch } from '../../../../src/definition/protocol/admin.ts';
 import type { ClusterRows } from '../cluster-rows.ts';
 import { FieldTypes } from './field-types.ts';
 import type { InputRow } from './input-rows.ts';

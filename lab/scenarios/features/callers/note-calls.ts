@@ -1,8 +1,8 @@
-import type { CallTarget } from '../../../../src/definition/call-target.ts';
-import type { Tables } from '../../../../src/definition/db.ts';
+import { ORIGINAL_FORMAT } from '../../../../src/definition/base/envelope.ts';
+import type { CallTarget } from '../../../../src/definition/caller/call-target.ts';
+import type { Tables } from '../../../../src/definition/declaration/db.ts';
+import { stream, table } from '../../../../src/definition/declaration/tables.ts';
 import { defineStateMachine } from '../../../../src/definition/define.ts';
-import { ORIGINAL_FORMAT } from '../../../../src/definition/envelope.ts';
-import { stream, table } from '../../../../src/definition/tables/declarations.ts';
 import { hashData } from '../../../../src/definition/tables/row-writer.ts';
 import { pick } from '../../generators/families.ts';
 import type { CallJudge, JudgedCall } from './call-judge.ts';

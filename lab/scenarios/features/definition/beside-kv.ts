@@ -1,6 +1,6 @@
 import type { VersionRange } from '../../../../src/common/status/node-status.ts';
-import type { CallTarget } from '../../../../src/definition/call-target.ts';
-import type { DefinedCall } from '../../../../src/definition/envelope.ts';
+import type { DefinedCall } from '../../../../src/definition/base/envelope.ts';
+import type { CallTarget } from '../../../../src/definition/caller/call-target.ts';
 import { hooks, type StateMachine, type StateMachineHooks } from '../../../../src/node/base/state-machine.ts';
 import type { KvResult } from '../../../worlds/workload/history.ts';
 import { isForeignCommand, type KvCommand, type KvQuery } from '../../../worlds/workload/kv.ts';

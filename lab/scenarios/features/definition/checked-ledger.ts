@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { VersionRange } from '../../../../src/common/status/node-status.ts';
-import { type DefinedCall, type Envelope, FORMAT, settle } from '../../../../src/definition/envelope.ts';
-import { EXPIRY_TIMER } from '../../../../src/definition/idempotency.ts';
-import { type DefinedHooks, definedHooksOf } from '../../../../src/definition/internals.ts';
-import { DefinedMachine } from '../../../../src/definition/machine.ts';
-import { type Options, planOf } from '../../../../src/definition/plan.ts';
+import { type DefinedCall, type Envelope, FORMAT, settle } from '../../../../src/definition/base/envelope.ts';
+import { type Options, planOf } from '../../../../src/definition/declaration/plan.ts';
+import { EXPIRY_TIMER } from '../../../../src/definition/replica/handlers/idempotency.ts';
+import { DefinedMachine } from '../../../../src/definition/replica/machine.ts';
+import { type DefinedHooks, definedHooksOf } from '../../../../src/definition/replica/plugin/internals.ts';
 import {
   type ApplyMeta,
   hooks,

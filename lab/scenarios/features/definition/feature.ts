@@ -78,7 +78,7 @@ export const definitionFeature: Feature = {
       'a tree gets a third level': ['this.#split(root, 0, key);', 'this.#height > 1'],
       'a tree loses a level': 'this.#height -= 1;',
     },
-    'src/definition/idempotency.js': {
+    'src/definition/replica/handlers/idempotency.js': {
       'a retry gets a recorded refusal': ['return settle(outcome);', 'outcome[0] === 0'],
       'a timer deletes expired records': [
         'this.#timer.clear(this.#database.undo);',

@@ -1,5 +1,5 @@
 import { CommandFailed, CommandRefused } from '../../../../src/common/errors.ts';
-import type { CallTarget } from '../../../../src/definition/call-target.ts';
+import type { CallTarget } from '../../../../src/definition/caller/call-target.ts';
 import type { Random } from '../../../../src/platform/random.ts';
 import { isExcused } from '../../../worlds/workload/excused-errors.ts';
 import type { Scenario } from '../../scenario/scenario.ts';

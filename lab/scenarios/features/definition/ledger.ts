@@ -2,10 +2,10 @@
 // in place, and return objects that they keep using.
 import { CommandRefused } from '../../../../src/common/errors.ts';
 import type { VersionRange } from '../../../../src/common/status/node-status.ts';
-import type { ReadonlyTables, Tables } from '../../../../src/definition/db.ts';
+import type { ReadonlyTables, Tables } from '../../../../src/definition/declaration/db.ts';
+import type { HandlerMeta } from '../../../../src/definition/declaration/meta.ts';
+import { cell, stream, table } from '../../../../src/definition/declaration/tables.ts';
 import { defineStateMachine } from '../../../../src/definition/define.ts';
-import type { HandlerMeta } from '../../../../src/definition/meta.ts';
-import { cell, stream, table } from '../../../../src/definition/tables/declarations.ts';
 
 interface Account {
   id: number;

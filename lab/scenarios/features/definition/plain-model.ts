@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { CommandFailed, CommandRefused } from '../../../../src/common/errors.ts';
-import type { Envelope } from '../../../../src/definition/envelope.ts';
-import type { Handler, Options } from '../../../../src/definition/plan.ts';
-import type { Declaration } from '../../../../src/definition/tables/declarations.ts';
-import { uniqueFunctionOf } from '../../../../src/definition/tables/declarations.ts';
+import type { Envelope } from '../../../../src/definition/base/envelope.ts';
+import type { Handler, Options } from '../../../../src/definition/declaration/plan.ts';
+import type { Declaration } from '../../../../src/definition/declaration/tables.ts';
+import { uniqueFunctionOf } from '../../../../src/definition/declaration/tables.ts';
 import type { TimedMeta } from '../../../../src/node/base/state-machine.ts';
 import { TIME_STEP_MS } from '../../../../src/storage/time-record.ts';
 import { commandsOf } from './ledger.ts';

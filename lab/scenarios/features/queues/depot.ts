@@ -1,8 +1,8 @@
 import { CommandRefused } from '../../../../src/common/errors.ts';
-import type { Tables } from '../../../../src/definition/db.ts';
+import type { Tables } from '../../../../src/definition/declaration/db.ts';
+import { type AddOptions, type QueueOptions, queue } from '../../../../src/definition/declaration/queue.ts';
+import { table } from '../../../../src/definition/declaration/tables.ts';
 import { defineStateMachine } from '../../../../src/definition/define.ts';
-import { type AddOptions, type QueueOptions, queue } from '../../../../src/definition/queues/declaration.ts';
-import { table } from '../../../../src/definition/tables/declarations.ts';
 
 export const QUEUE = 'tasks';
 

@@ -38,14 +38,14 @@ export const queuesFeature: Feature = {
   isUsed: ({ workload }) => 'queues' in workload,
   excludes: 'all',
   situations: {
-    'src/definition/queues/queue-entry.js': {
+    'src/definition/replica/queues/queue-entry.js': {
       'the end of a lease fails an attempt': 'const task = decodeTask(row);',
       'a repeated round returns its tasks': [
         'return [this.#stamp.time, taken,',
         'round <= (lease.round ?? 0) && rows.length > 0',
       ],
     },
-    'src/definition/holders.js': {
+    'src/definition/replica/handlers/holders.js': {
       'the fence of the leader refuses a former attempt': 'if (claim?.token !== token',
     },
   },

@@ -1,5 +1,5 @@
-import type { CallTarget } from '../../../../src/definition/call-target.ts';
-import type { Task } from '../../../../src/definition/queues/attempt.ts';
+import type { CallTarget } from '../../../../src/definition/caller/call-target.ts';
+import type { Task } from '../../../../src/definition/caller/worker/attempt.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';

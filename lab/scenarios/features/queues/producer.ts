@@ -1,4 +1,4 @@
-import type { CallTarget } from '../../../../src/definition/call-target.ts';
+import type { CallTarget } from '../../../../src/definition/caller/call-target.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import { pick } from '../../generators/families.ts';

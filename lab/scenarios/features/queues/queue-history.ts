@@ -1,5 +1,5 @@
-import { decodeTask } from '../../../../src/definition/queues/stored-task.ts';
-import type { TaskRow } from '../../../../src/definition/queues/task-row.ts';
+import type { TaskRow } from '../../../../src/definition/declaration/task-row.ts';
+import { decodeTask } from '../../../../src/definition/protocol/stored-task.ts';
 import type { Database } from '../../../../src/definition/tables/database.ts';
 import type { Encoded } from '../../../../src/definition/tables/row-writer.ts';
 import { PREFIX_END } from '../../../../src/definition/tables/sort-key.ts';

@@ -1,7 +1,7 @@
 import { BASE_BYTES } from '../../../../src/common/memory-factors.ts';
-import type { CallTarget } from '../../../../src/definition/call-target.ts';
-import { type DefinedHooks, definedHooksOf } from '../../../../src/definition/internals.ts';
-import type { TaskRow } from '../../../../src/definition/queues/task-row.ts';
+import type { CallTarget } from '../../../../src/definition/caller/call-target.ts';
+import type { TaskRow } from '../../../../src/definition/declaration/task-row.ts';
+import { type DefinedHooks, definedHooksOf } from '../../../../src/definition/replica/plugin/internals.ts';
 import { hooks } from '../../../../src/node/base/state-machine.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { GroupDriver } from '../../../worlds/world/simulated/checked-group.ts';

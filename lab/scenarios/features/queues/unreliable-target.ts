@@ -1,7 +1,7 @@
 import { OutcomeUnknown } from '../../../../src/common/errors.ts';
 import { giveHome } from '../../../../src/common/leases/holder-home.ts';
-import type { CallTarget } from '../../../../src/definition/call-target.ts';
-import { type Envelope, originOf } from '../../../../src/definition/envelope.ts';
+import { type Envelope, originOf } from '../../../../src/definition/base/envelope.ts';
+import type { CallTarget } from '../../../../src/definition/caller/call-target.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
 import type { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';
 import { pick } from '../../generators/families.ts';

@@ -1,6 +1,6 @@
 import { Client } from '../../../../src/client/client.ts';
 import { clientSettings } from '../../../../src/client/options.ts';
-import type { CallTarget } from '../../../../src/definition/call-target.ts';
+import type { CallTarget } from '../../../../src/definition/caller/call-target.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { isExcused } from '../../../worlds/workload/excused-errors.ts';
 import { SimulatedClock } from '../../../worlds/world/simulated/engine/clock.ts';

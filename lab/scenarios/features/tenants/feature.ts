@@ -31,7 +31,7 @@ export const tenantsFeature: Feature = {
   isUsed: ({ workload }) => 'tenants' in workload,
   excludes: 'all',
   situations: {
-    'src/definition/replica/memory/migration-slot.js': {
+    'src/definition/replica/plugin/memory/migration-slot.js': {
       'a group waits for a migration slot': 'this.#waiting = { ended, end };',
       'a stalled migration loses its slot': ['this.#isStalled = isStalled;', 'isStalled'],
     },

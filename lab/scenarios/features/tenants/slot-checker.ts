@@ -1,7 +1,7 @@
-import type { DefinedHooks } from '../../../../src/definition/internals.ts';
-import { definedHooksOf } from '../../../../src/definition/internals.ts';
-import { internalHooks } from '../../../../src/definition/replica/plugin.ts';
-import type { EvaluationHooks } from '../../../../src/definition/writes/evaluation.ts';
+import type { DefinedHooks } from '../../../../src/definition/replica/plugin/internals.ts';
+import { definedHooksOf } from '../../../../src/definition/replica/plugin/internals.ts';
+import { internalHooks } from '../../../../src/definition/replica/plugin/plugin.ts';
+import type { EvaluationHooks } from '../../../../src/definition/replica/writes/evaluation.ts';
 import type { StateMachineHooks } from '../../../../src/node/base/state-machine.ts';
 import type { GroupId } from '../../../../src/raft/identity.ts';
 import type { Checker } from '../../../worlds/checkers/checker.ts';

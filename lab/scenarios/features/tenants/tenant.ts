@@ -1,6 +1,6 @@
-import type { Tables } from '../../../../src/definition/db.ts';
+import type { Tables } from '../../../../src/definition/declaration/db.ts';
+import { table } from '../../../../src/definition/declaration/tables.ts';
 import { defineStateMachine } from '../../../../src/definition/define.ts';
-import { table } from '../../../../src/definition/tables/declarations.ts';
 
 interface Note {
   id: number;

@@ -1,5 +1,5 @@
-import { isEnvelope } from '../../../../src/definition/envelope.ts';
-import { LEASE_CALL } from '../../../../src/definition/leases/protocol.ts';
+import { isEnvelope } from '../../../../src/definition/base/envelope.ts';
+import { LEASE_CALL } from '../../../../src/definition/protocol/leases.ts';
 import { roleOf } from '../../../../src/sqlite/database/protocol/statements.ts';
 import type { FetchArguments } from '../../sandbox/application/fetch.ts';
 import { applicationFrames, captureStack } from '../../sandbox/call-site.ts';

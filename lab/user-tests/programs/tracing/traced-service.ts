@@ -1,8 +1,8 @@
 import type { JobHandler, JobOptions, Jobs, Mirror } from '../../../../src/coordination/index.ts';
 import type { Schedule } from '../../../../src/coordination/jobs/schedule.ts';
 import { readSchedule } from '../../../../src/coordination/jobs/schedule-spelling.ts';
-import type { Envelope } from '../../../../src/definition/envelope.ts';
-import { LEASE_CALL, type LeaseCall } from '../../../../src/definition/leases/protocol.ts';
+import type { Envelope } from '../../../../src/definition/base/envelope.ts';
+import { LEASE_CALL, type LeaseCall } from '../../../../src/definition/protocol/leases.ts';
 import type { Service } from '../../../../src/service/service.ts';
 import { refuse } from '../../sandbox/application/refusal.ts';
 import { currentThread } from '../../sandbox/application/threads.ts';

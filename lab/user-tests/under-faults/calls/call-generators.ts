@@ -1,6 +1,5 @@
 import * as fc from 'fast-check';
 import { CommandRefused, InvalidOptions } from '../../../../src/common/errors.ts';
-import { callOf } from '../../../../src/definition/call-sender.ts';
 import {
   type CallFormat,
   type Envelope,
@@ -8,9 +7,10 @@ import {
   ORIGINAL_FORMAT,
   originOf,
   withOrigin,
-} from '../../../../src/definition/envelope.ts';
-import { NO_ORIGIN, type Origin } from '../../../../src/definition/origin.ts';
-import type { Plan } from '../../../../src/definition/plan.ts';
+} from '../../../../src/definition/base/envelope.ts';
+import { NO_ORIGIN, type Origin } from '../../../../src/definition/base/origin.ts';
+import { callOf } from '../../../../src/definition/caller/call-sender.ts';
+import type { Plan } from '../../../../src/definition/declaration/plan.ts';
 import type { Gap } from '../../search/gaps.ts';
 import { print, printedAsCall, printingOriginIf } from '../../search/print.ts';
 import { SKIPPED_IN_ROW_MAX } from '../proposable-commands.ts';

@@ -1,9 +1,9 @@
 // Draws the caller and the user of each call of a definition. The draws take no number from fast-check's generator, and a failure
 // shows them only once a handler has read one. So they change nothing in the test of a definition that ignores who has called.
 import * as fc from 'fast-check';
+import { isUserName, type Origin, USER_LENGTH_MAX } from '../../../../src/definition/base/origin.ts';
+import type { Handler, Plan } from '../../../../src/definition/declaration/plan.ts';
 import type { Definition } from '../../../../src/definition/define.ts';
-import { isUserName, type Origin, USER_LENGTH_MAX } from '../../../../src/definition/origin.ts';
-import type { Handler, Plan } from '../../../../src/definition/plan.ts';
 import { CALLER_NAME } from '../../../../src/platform/grants.ts';
 import { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { DefinitionUnderFaultsOptions } from '../options.ts';

@@ -1,5 +1,5 @@
 import { asRefusal } from '../../../../src/common/apply-outcome.ts';
-import type { Outcome as Answer, Envelope } from '../../../../src/definition/envelope.ts';
+import type { Outcome as Answer, Envelope } from '../../../../src/definition/base/envelope.ts';
 import { atSiteOf } from '../../sandbox/call-site.ts';
 import { type Gap, gapAdvice } from '../../search/gaps.ts';
 import { describeQuery, printBriefly } from '../../search/print.ts';

@@ -1,6 +1,6 @@
 import { remoteCodec } from '../../../../src/common/codec/command-codec.ts';
 import { CommandRefused } from '../../../../src/common/errors.ts';
-import { failureIn } from '../../../../src/definition/writes/entry.ts';
+import { failureIn } from '../../../../src/definition/protocol/writes-entry.ts';
 import type { ShownCall } from '../../../worlds/world/results/shown-call.ts';
 import { print, printCall, printResult } from '../../search/print.ts';
 import { describeDate } from '../instance/handler-date.ts';

@@ -1,5 +1,5 @@
 import type { SessionOutcome } from '../../../../src/common/sessions/session-outcome.ts';
-import type { WritesEntry } from '../../../../src/definition/writes/entry.ts';
+import type { WritesEntry } from '../../../../src/definition/protocol/writes-entry.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { Entry, Index, Position, Term } from '../../../../src/raft/log/entry.ts';
 import {

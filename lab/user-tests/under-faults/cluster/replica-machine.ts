@@ -1,6 +1,6 @@
 import { asRefusal } from '../../../../src/common/apply-outcome.ts';
-import { definedHooksOf } from '../../../../src/definition/internals.ts';
-import { internalHooks } from '../../../../src/definition/replica/plugin.ts';
+import { definedHooksOf } from '../../../../src/definition/replica/plugin/internals.ts';
+import { internalHooks } from '../../../../src/definition/replica/plugin/plugin.ts';
 import type { Persistence } from '../../../../src/node/base/persistence.ts';
 import {
   hooks,

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
-import { type Envelope, originOf, withOrigin } from '../../../../src/definition/envelope.ts';
-import type { DefinedHooks } from '../../../../src/definition/internals.ts';
-import type { Origin } from '../../../../src/definition/origin.ts';
-import type { Plan } from '../../../../src/definition/plan.ts';
+import { type Envelope, originOf, withOrigin } from '../../../../src/definition/base/envelope.ts';
+import type { Origin } from '../../../../src/definition/base/origin.ts';
+import type { Plan } from '../../../../src/definition/declaration/plan.ts';
+import type { DefinedHooks } from '../../../../src/definition/replica/plugin/internals.ts';
 import { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import { printedAsCall, printingOriginIf } from '../../search/print.ts';
 import {

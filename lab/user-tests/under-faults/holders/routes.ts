@@ -1,6 +1,6 @@
 // A test of a definition runs no workers. It sends their calls itself, in the place of drawn commands, so that they are shrunk and
 // replayed like any other. A *route* says what becomes of one drawn command, and the state decides the rest when it is made.
-import type { Plan } from '../../../../src/definition/plan.ts';
+import type { Plan } from '../../../../src/definition/declaration/plan.ts';
 import { pick, type SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 
 /** These routes end an attempt. `dies` stands for all the failures that use up the attempts of a task. */

@@ -1,5 +1,5 @@
 import { CommandRefused } from '../../../../src/common/errors.ts';
-import { copyData } from '../../../../src/definition/data.ts';
+import { copyData } from '../../../../src/definition/base/data.ts';
 import { takesQueryContext } from '../../../../src/node/reads/query-context.ts';
 import { isPromiseLike } from '../../../../src/platform/promise-like.ts';
 import { type Environment, withEnvironment } from '../../sandbox/environment.ts';

@@ -1,5 +1,5 @@
-import type { InputChecks, Validated } from '../../../../src/definition/input-checks.ts';
-import { malformedCall } from '../../../../src/definition/refusals.ts';
+import { malformedCall } from '../../../../src/definition/base/refusals.ts';
+import type { InputChecks, Validated } from '../../../../src/definition/replica/handlers/input-checks.ts';
 import { isPromiseLike } from '../../../../src/platform/promise-like.ts';
 import { currentEnvironment, type Environment, withEnvironment } from '../../sandbox/environment.ts';
 import { print } from '../../search/print.ts';

@@ -1,7 +1,7 @@
 import type { CommandCodec } from '../../../../src/common/codec/command-codec.ts';
 import { msgpackCodec, userCodec } from '../../../../src/common/codec/command-codec.ts';
 import { InvalidOptions } from '../../../../src/common/errors.ts';
-import { type Envelope, NAME_PATTERN } from '../../../../src/definition/envelope.ts';
+import { type Envelope, NAME_PATTERN } from '../../../../src/definition/base/envelope.ts';
 import { hooks } from '../../../../src/node/base/state-machine.ts';
 import { pluginOf } from '../../../../src/node/runtime/plugin.ts';
 import { validateVersioning } from '../../../../src/node/versions/support.ts';

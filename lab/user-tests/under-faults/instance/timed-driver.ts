@@ -1,5 +1,5 @@
 import { StateMachineFailed } from '../../../../src/common/errors.ts';
-import { definedHooksOf } from '../../../../src/definition/internals.ts';
+import { definedHooksOf } from '../../../../src/definition/replica/plugin/internals.ts';
 import type { Row } from '../../../../src/node/base/library-table.ts';
 import {
   type ApplyMeta,

@@ -1,6 +1,6 @@
 import type { VersionRange } from '../../../../src/common/status/node-status.ts';
-import type { DefinedHooks } from '../../../../src/definition/internals.ts';
-import { definedHooksOf } from '../../../../src/definition/internals.ts';
+import type { DefinedHooks } from '../../../../src/definition/replica/plugin/internals.ts';
+import { definedHooksOf } from '../../../../src/definition/replica/plugin/internals.ts';
 import {
   type ApplyMeta,
   hooks,

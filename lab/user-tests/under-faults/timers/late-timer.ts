@@ -1,6 +1,6 @@
-import { parseTimerName } from '../../../../src/definition/handler-meta.ts';
-import { EXPIRY_TIMER } from '../../../../src/definition/idempotency.ts';
-import { LEASE_CALL } from '../../../../src/definition/leases/protocol.ts';
+import { LEASE_CALL } from '../../../../src/definition/protocol/leases.ts';
+import { parseTimerName } from '../../../../src/definition/replica/handlers/handler-meta.ts';
+import { EXPIRY_TIMER } from '../../../../src/definition/replica/handlers/idempotency.ts';
 import { formatCounted, formatWall } from '../../../../src/tooling/quantities.ts';
 import { printBriefly } from '../../search/print.ts';
 

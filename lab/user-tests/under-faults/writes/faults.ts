@@ -1,8 +1,9 @@
 // A cluster with `replicate: 'writes'` survives these bugs, and only logs them. A test must fail for them.
-import { LEASE_CALL } from '../../../../src/definition/leases/protocol.ts';
-import type { Plan } from '../../../../src/definition/plan.ts';
-import { TASK_ENDED } from '../../../../src/definition/queues/ended-tasks.ts';
-import type { Evaluated } from '../../../../src/definition/writes/evaluation.ts';
+
+import type { Plan } from '../../../../src/definition/declaration/plan.ts';
+import { LEASE_CALL } from '../../../../src/definition/protocol/leases.ts';
+import { TASK_ENDED } from '../../../../src/definition/replica/queues/ended-tasks.ts';
+import type { Evaluated } from '../../../../src/definition/replica/writes/evaluation.ts';
 import type { Migration } from '../../../../src/node/base/state-machine.ts';
 import { atSiteOf } from '../../sandbox/call-site.ts';
 import { type Fault, FaultFound } from '../fault.ts';

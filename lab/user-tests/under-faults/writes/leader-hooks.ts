@@ -1,8 +1,12 @@
-import type { DefinedHooks } from '../../../../src/definition/internals.ts';
-import { definedHooksOf, type definedKey } from '../../../../src/definition/internals.ts';
-import type { Plan } from '../../../../src/definition/plan.ts';
-import { internalHooks } from '../../../../src/definition/replica/plugin.ts';
-import type { Draft, Evaluated, EvaluationHooks } from '../../../../src/definition/writes/evaluation.ts';
+import type { Plan } from '../../../../src/definition/declaration/plan.ts';
+import type { DefinedHooks } from '../../../../src/definition/replica/plugin/internals.ts';
+import { definedHooksOf, type definedKey } from '../../../../src/definition/replica/plugin/internals.ts';
+import { internalHooks } from '../../../../src/definition/replica/plugin/plugin.ts';
+import type {
+  Draft,
+  Evaluated,
+  EvaluationHooks,
+} from '../../../../src/definition/replica/writes/evaluation.ts';
 import type { Migration, StateMachineHooks } from '../../../../src/node/base/state-machine.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../../src/storage/library-format.ts';

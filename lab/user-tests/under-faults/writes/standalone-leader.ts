@@ -1,10 +1,10 @@
-import type { DefinedHooks } from '../../../../src/definition/internals.ts';
+import type { DefinedHooks } from '../../../../src/definition/replica/plugin/internals.ts';
 import type {
   Draft,
   Evaluated,
   EvaluationHooks,
   OpenedCall,
-} from '../../../../src/definition/writes/evaluation.ts';
+} from '../../../../src/definition/replica/writes/evaluation.ts';
 import { hooks, type Migration } from '../../../../src/node/base/state-machine.ts';
 import { COMMAND_BYTES_MAX } from '../../../../src/node/options.ts';
 import { deriveStamp } from '../../../../src/node/time/stamp-table.ts';

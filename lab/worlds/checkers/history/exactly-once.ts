@@ -1,6 +1,6 @@
 import type { SessionOutcome } from '../../../../src/common/sessions/session-outcome.ts';
 import { parseSessionRecord } from '../../../../src/common/sessions/session-record.ts';
-import { WITHOUT_INPUT } from '../../../../src/definition/envelope.ts';
+import { WITHOUT_INPUT } from '../../../../src/definition/base/envelope.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
 import { parseContentRecord } from '../../../../src/storage/library-format.ts';

@@ -1,5 +1,5 @@
-import { definedHooksOf } from '../../../../src/definition/internals.ts';
-import { internalHooks } from '../../../../src/definition/replica/plugin.ts';
+import { definedHooksOf } from '../../../../src/definition/replica/plugin/internals.ts';
+import { internalHooks } from '../../../../src/definition/replica/plugin/plugin.ts';
 import type { CallerRules } from '../../../../src/node/base/caller-rules.ts';
 import type { StateMachineHooks } from '../../../../src/node/base/state-machine.ts';
 import { type NodePlugin, pluginHook, pluginOf } from '../../../../src/node/runtime/plugin.ts';

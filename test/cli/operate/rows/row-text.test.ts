@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { itemFrom as encode } from '../../../../cli/operate/rows/row-item.ts';
 import { formatKey, formatValue, parseKey, parseValue } from '../../../../cli/operate/rows/row-text.ts';
-import { partsOf } from '../../../../src/definition/admin/selection.ts';
-import { copyData } from '../../../../src/definition/data.ts';
+import { copyData } from '../../../../src/definition/base/data.ts';
+import { partsOf } from '../../../../src/definition/replica/admin/selection.ts';
 import { encodeRow, itemOf } from '../../../../src/definition/tables/row-writer.ts';
 import { sortKey } from '../../../../src/definition/tables/sort-key.ts';
 

@@ -1,7 +1,7 @@
 import type { Mutant } from '../../mutant.ts';
 
 const STORE = 'src/definition/tables/store.js';
-const IDEMPOTENCY = 'src/definition/idempotency.js';
+const IDEMPOTENCY = 'src/definition/replica/handlers/idempotency.js';
 const SOURCE = 'docs/reference/definitions.md';
 
 /** Bugs in the undo, the copies and the idempotency records of `defineStateMachine`. */
@@ -51,7 +51,7 @@ export const definitionMutants: readonly Mutant[] = [
     name: 'snapshot-lacks-the-records',
     description: 'A replica that has restored a snapshot applies a retried command again.',
     source: SOURCE,
-    file: 'src/definition/machine.js',
+    file: 'src/definition/replica/machine.js',
     edits: [
       {
         find: 'await restore(this.#database, chunks);',

@@ -22,7 +22,7 @@ export const guidePathMutants: readonly Mutant[] = [
     ...ofTimers,
     name: 'dates-wait-for-delays',
     description: 'A timer with a date fires only once no timer with a delay is pending.',
-    file: 'src/definition/replica/writes/draft-state.js',
+    file: 'src/definition/replica/plugin/leader/draft-state.js',
     edits: [{ find: '(delayed !== undefined && delayed.dueAt <= dueAt)', plant: 'this.#timers.size > 0' }],
   },
   {
@@ -65,7 +65,7 @@ export const guidePathMutants: readonly Mutant[] = [
     name: 'stalled-migration-keeps-its-slot',
     description:
       'A migration that has stalled never returns its slot, so the other large groups wait for ever.',
-    file: 'src/definition/replica/memory/migration-slot.js',
+    file: 'src/definition/replica/plugin/memory/migration-slot.js',
     edits: [{ find: 'if (claim !== null)', plant: 'if (claim !== null && !isStalled)' }],
   },
 ];

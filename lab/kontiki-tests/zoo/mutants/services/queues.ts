@@ -1,7 +1,7 @@
 import type { Mutant } from '../../mutant.ts';
 
-const ENTRY = 'src/definition/queues/queue-entry.js';
-const HOLDERS = 'src/definition/holders.js';
+const ENTRY = 'src/definition/replica/queues/queue-entry.js';
+const HOLDERS = 'src/definition/replica/handlers/holders.js';
 /** Few scenarios of a general campaign have a queue. */
 const common = { source: 'docs/reference/queues.md', testOnly: true } as const;
 
@@ -11,7 +11,7 @@ export const queueMutants: readonly Mutant[] = [
     ...common,
     name: 'aborted-return-is-a-success',
     description: 'A task that returns early because its signal has aborted is deleted.',
-    file: 'src/definition/queues/attempt.js',
+    file: 'src/definition/caller/worker/attempt.js',
     edits: [{ find: 'this.#checked !== null', plant: 'false' }],
   },
   {
@@ -32,14 +32,14 @@ export const queueMutants: readonly Mutant[] = [
     ...common,
     name: 'renewal-keeps-half-the-lease',
     description: 'After a renewal, the cluster ends a lease before its holder gives it up.',
-    file: 'src/definition/leases/lease-table.js',
+    file: 'src/definition/replica/leases/lease-table.js',
     edits: [{ find: 'timerOf(id), lease.ttlMs)', plant: 'timerOf(id), Math.ceil(lease.ttlMs / 2))' }],
   },
   {
     ...common,
     name: 'lost-lease-spares-its-tasks',
     description: "The end of a worker's lease does not abort the signals of its tasks.",
-    file: 'src/definition/queues/worker.js',
+    file: 'src/definition/caller/worker/worker.js',
     edits: [{ find: 'attempt.lease === lease', plant: 'false' }],
   },
   {
@@ -53,7 +53,7 @@ export const queueMutants: readonly Mutant[] = [
     ...common,
     name: 'shortage-stops-workers',
     description: 'A shortage of memory refuses the calls of workers like any other.',
-    file: 'src/definition/writes/draft.js',
+    file: 'src/definition/replica/writes/draft.js',
     edits: [{ find: 'isNeededInShortage(call)', plant: 'false' }],
   },
   {

@@ -17,7 +17,7 @@ export const watchesMutants: readonly Mutant[] = [
     ...common,
     name: 'watch-begins-without-a-read',
     description: 'A replica serves a watch without a linearizable read.',
-    file: 'src/definition/replica/watches/watch-hub.js',
+    file: 'src/definition/replica/plugin/watches/watch-hub.js',
     edits: [{ find: 'this.#parts.reads.uncountedBarrier(this.#barrier.signal)', plant: 'null' }],
   },
   {

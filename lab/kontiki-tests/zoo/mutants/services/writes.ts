@@ -1,8 +1,8 @@
 import type { Mutant } from '../../mutant.ts';
 
-const EVALUATOR = 'src/definition/replica/writes/evaluator.js';
-const DRAFT_STATE = 'src/definition/replica/writes/draft-state.js';
-const IMPORTS = 'src/definition/admin/imports.js';
+const EVALUATOR = 'src/definition/replica/plugin/leader/evaluator.js';
+const DRAFT_STATE = 'src/definition/replica/plugin/leader/draft-state.js';
+const IMPORTS = 'src/definition/replica/admin/imports.js';
 const FOREIGN_ENTRIES = 'state.appliedIndex < this.#boot.agreement.foreignIndex';
 /** A general campaign needs more than the zoo's default time for some of these. */
 const common = { source: 'docs/reference/definitions.md', testOnly: true } as const;
@@ -13,7 +13,7 @@ export const writesMutants: readonly Mutant[] = [
     ...common,
     name: 'writes-are-not-activated',
     description: "A definition with `replicate: 'writes'` still replicates its commands.",
-    file: 'src/definition/machine.js',
+    file: 'src/definition/replica/machine.js',
     edits: [{ find: 'writes === null ? manifestOf(', plant: 'true ? manifestOf(' }],
   },
   {
@@ -115,7 +115,7 @@ export const writesMutants: readonly Mutant[] = [
     ...common,
     name: 'correction-replaces-a-changed-row',
     description: 'A correction replaces a row that has changed since the operator saw it.',
-    file: 'src/definition/admin/corrections.js',
+    file: 'src/definition/replica/admin/corrections.js',
     edits: [{ find: 'if (isChange &&', plant: 'if (false &&' }],
   },
   {
@@ -145,7 +145,7 @@ export const writesMutants: readonly Mutant[] = [
     ...common,
     name: 'refusal-keeps-its-sequences',
     description: 'The events of a refused handler use up sequence numbers in the draft.',
-    file: 'src/definition/writes/draft-meta.js',
+    file: 'src/definition/replica/writes/draft-meta.js',
     edits: [{ find: 'this.#advance(change[0], -1)', plant: '' }],
   },
   {
@@ -192,7 +192,7 @@ export const writesMutants: readonly Mutant[] = [
     ...common,
     name: 'date-leaves-the-delay',
     description: 'A date does not replace a pending delay.',
-    file: 'src/definition/writes/draft-meta.js',
+    file: 'src/definition/replica/writes/draft-meta.js',
     edits: [
       { find: 'this.#dates.set(name, dateMs);', plant: 'this.#dates.set(name, dateMs); this.changes.pop();' },
     ],
@@ -202,7 +202,7 @@ export const writesMutants: readonly Mutant[] = [
     name: 'migration-loses-its-timer',
     description:
       "The records of a migration leave out the internal tables, and with them the migration's timer.",
-    file: 'src/definition/writes/migration-recorder.js',
+    file: 'src/definition/replica/writes/migration-recorder.js',
     edits: [{ find: 'this.#add(write);', plant: 'if (!write.store.isInternal) this.#add(write);' }],
   },
   {
@@ -216,7 +216,7 @@ export const writesMutants: readonly Mutant[] = [
     ...common,
     name: 'call-waits-for-later-schemas',
     description: "A member's first call waits for every schema of its batch.",
-    file: 'src/definition/writes/awaited-inputs.js',
+    file: 'src/definition/replica/writes/awaited-inputs.js',
     edits: [{ find: 'first ??= run;', plant: 'if (isPending(run)) first = run;' }],
   },
   {

@@ -1,4 +1,4 @@
-import { type Envelope, FORMAT, type Outcome } from '../../../../../src/definition/envelope.ts';
+import { type Envelope, FORMAT, type Outcome } from '../../../../../src/definition/base/envelope.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';
 import type { NodeId } from '../../../../../src/raft/identity.ts';
 import type { Checker } from '../../../../worlds/checkers/checker.ts';

@@ -15,10 +15,10 @@ export const slowSchemasFeature: Feature = {
   isVariant: true,
   companions: ['writes', 'sessions', 'clients'],
   situations: {
-    'src/definition/replica/writes/member-shares.js': {
+    'src/definition/replica/plugin/leader/member-shares.js': {
       "a member's calls wait for a schema": 'void settled.then(() => this.#onSchemasSettled(member));',
     },
-    'src/definition/writes/draft.js': {
+    'src/definition/replica/writes/draft.js': {
       'a batch ends at a call whose schema is pending': [
         "if (awaited === 'pending')",
         "awaited === 'pending'",

@@ -1,7 +1,7 @@
 import { msgpackCodec } from '../../../../../src/common/codec/command-codec.ts';
-import type { Envelope } from '../../../../../src/definition/envelope.ts';
-import type { DefinedHooks } from '../../../../../src/definition/internals.ts';
-import type { Draft, EvaluationHooks } from '../../../../../src/definition/writes/evaluation.ts';
+import type { Envelope } from '../../../../../src/definition/base/envelope.ts';
+import type { DefinedHooks } from '../../../../../src/definition/replica/plugin/internals.ts';
+import type { Draft, EvaluationHooks } from '../../../../../src/definition/replica/writes/evaluation.ts';
 import { isPromiseLike } from '../../../../../src/platform/promise-like.ts';
 import type { LedgerChecker } from '../checked-ledger.ts';
 import type { Transfer } from '../ledger.ts';

@@ -50,7 +50,7 @@ export const watchesFeature: Feature = {
   aim: (random, document) => pick(random, [atSnapshots, atStuckFollowers, atMoves])(random, document),
   companions: ['writes', 'clients', 'membership', 'hosts'],
   situations: {
-    'src/definition/replica/watches/query-runs.js': {
+    'src/definition/replica/plugin/watches/query-runs.js': {
       'a query takes over the run of another': ['const bytesBefore = ', 'run.number > query.runsSeen'],
       'a query takes over a stale run': [
         'const bytesBefore = ',

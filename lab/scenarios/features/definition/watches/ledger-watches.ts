@@ -1,4 +1,4 @@
-import type { CallTarget } from '../../../../../src/definition/call-target.ts';
+import type { CallTarget } from '../../../../../src/definition/caller/call-target.ts';
 import type { Clock } from '../../../../../src/platform/clock.ts';
 import { codeOf } from '../../../../../src/platform/thrown-value.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';

@@ -1,5 +1,5 @@
-import { type DefinedHooks, definedHooksOf } from '../../../../../src/definition/internals.ts';
-import { internalHooks } from '../../../../../src/definition/replica/plugin.ts';
+import { type DefinedHooks, definedHooksOf } from '../../../../../src/definition/replica/plugin/internals.ts';
+import { internalHooks } from '../../../../../src/definition/replica/plugin/plugin.ts';
 import { hooks } from '../../../../../src/node/base/state-machine.ts';
 import type { Index } from '../../../../../src/raft/log/entry.ts';
 import type { Checker } from '../../../../worlds/checkers/checker.ts';

@@ -1,7 +1,7 @@
 // The ledger's mistakes with keys and ranges. The model predicts each error from a list of all rows, and the tables must agree.
 
-import type { Tables } from '../../../../../src/definition/db.ts';
-import { cell, table } from '../../../../../src/definition/tables/declarations.ts';
+import type { Tables } from '../../../../../src/definition/declaration/db.ts';
+import { cell, table } from '../../../../../src/definition/declaration/tables.ts';
 import { PlannedFailure } from '../plain-model.ts';
 
 interface Tag {

@@ -1,7 +1,7 @@
 import type { VersionRange } from '../../../../../src/common/status/node-status.ts';
-import { type DefinedCall, type Envelope, FORMAT } from '../../../../../src/definition/envelope.ts';
-import { EXPIRY_TIMER } from '../../../../../src/definition/idempotency.ts';
-import { internalHooks } from '../../../../../src/definition/replica/plugin.ts';
+import { type DefinedCall, type Envelope, FORMAT } from '../../../../../src/definition/base/envelope.ts';
+import { EXPIRY_TIMER } from '../../../../../src/definition/replica/handlers/idempotency.ts';
+import { internalHooks } from '../../../../../src/definition/replica/plugin/plugin.ts';
 import { type ApplyMeta, hooks, type TimedMeta } from '../../../../../src/node/base/state-machine.ts';
 import { CheckedLedger, type LedgerChecker, whenSettled } from '../checked-ledger.ts';
 import { commandsOf, ledgerOptions, type Transfer } from '../ledger.ts';

@@ -1,4 +1,4 @@
-import type { CallTarget } from '../../../../../src/definition/call-target.ts';
+import type { CallTarget } from '../../../../../src/definition/caller/call-target.ts';
 import type { KvNode } from '../../../../worlds/world/simulated/checked-group.ts';
 import type { SimulatedRandom } from '../../../../worlds/world/simulated/engine/random.ts';
 

@@ -2,10 +2,10 @@
 // differ between two editions of the code that have the same version.
 import { Weight } from '../../../../../src/common/codec/weight.ts';
 import { CommandRefused } from '../../../../../src/common/errors.ts';
-import type { Tables } from '../../../../../src/definition/db.ts';
-import type { AnyHandlerMeta } from '../../../../../src/definition/handler-meta.ts';
-import type { MigrationMeta } from '../../../../../src/definition/meta.ts';
-import { stream, table, unique } from '../../../../../src/definition/tables/declarations.ts';
+import type { Tables } from '../../../../../src/definition/declaration/db.ts';
+import type { MigrationMeta } from '../../../../../src/definition/declaration/meta.ts';
+import { stream, table, unique } from '../../../../../src/definition/declaration/tables.ts';
+import type { AnyHandlerMeta } from '../../../../../src/definition/replica/handlers/handler-meta.ts';
 import { type LedgerOptions, paddingOf, type Transfer } from '../ledger.ts';
 import { PlannedFailure } from '../plain-model.ts';
 import { type CarelessDb, carelessTables, useTags } from './careless-keys.ts';

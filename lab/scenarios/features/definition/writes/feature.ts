@@ -17,18 +17,18 @@ export const writesFeature: Feature = {
   isVariant: true,
   companions: ['sessions', 'clients', 'membership', 'hosts', 'consistency', 'watches'],
   situations: {
-    'src/definition/replica/writes/evaluator.js': {
+    'src/definition/replica/plugin/leader/evaluator.js': {
       'a draft is copied in several slices': 'this.#isCopying = true;',
       'a draft reaches its size limit': ['if (this.#isCopying ||', 'this.#draft !== null'],
     },
-    'src/definition/replica/writes/draft-state.js': {
+    'src/definition/replica/plugin/leader/draft-state.js': {
       'a date is over a second late': ['return { name: dates.nextDatedTimer()', 'lateMs > 1000'],
       'a draft skips a command of a session': ["if (verdict.kind !== 'execute'", "record.kind === 'command'"],
     },
-    'src/definition/replica/writes/member-shares.js': {
+    'src/definition/replica/plugin/leader/member-shares.js': {
       'a forwarded batch takes more than two slices': 'if (hasMore)',
     },
-    'src/definition/writes/draft.js': {
+    'src/definition/replica/writes/draft.js': {
       'a timer fails': 'const failure = asError(thrown);',
       "the leader's code lacks a command": 'if (command === undefined)',
     },
@@ -52,20 +52,20 @@ export const writesFeature: Feature = {
         "forms !== 'encrypted'",
       ],
     },
-    'src/definition/admin/corrections.js': {
+    'src/definition/replica/admin/corrections.js': {
       'a row changes before its correction is confirmed': 'if (isChange &&',
     },
-    'src/definition/admin/imports.js': {
+    'src/definition/replica/admin/imports.js': {
       'an import adds a row': 'this.counts.added += 1;',
       'an import stops within its batch': ['if (batch.taken === 0', 'batch.taken > 0'],
     },
-    'src/definition/writes/row-writes.js': {
+    'src/definition/replica/writes/row-writes.js': {
       'an entry is applied in several slices': 'if (pause !== undefined)',
     },
     'src/node/sessions/encoded-result.js': {
       'a caller gets a result that has stayed encoded': 'return bytesOfKept(this.answer.bytes);',
     },
-    'src/definition/writes/logged-migrations.js': {
+    'src/definition/replica/writes/logged-migrations.js': {
       "a migration's writes are applied": 'group.push(bytes.subarray(1));',
       'a migration sets a timer': 'this.#dates.set(name, dateMs);',
     },

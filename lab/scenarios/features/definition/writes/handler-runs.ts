@@ -1,12 +1,12 @@
 import { msgpackCodec } from '../../../../../src/common/codec/command-codec.ts';
-import type { Envelope } from '../../../../../src/definition/envelope.ts';
+import type { Envelope } from '../../../../../src/definition/base/envelope.ts';
 import type {
   Draft,
   DraftContext,
   Evaluated,
   EvaluationHooks,
-} from '../../../../../src/definition/writes/evaluation.ts';
-import { splitEntry } from '../../../../../src/definition/writes/split-entry.ts';
+} from '../../../../../src/definition/replica/writes/evaluation.ts';
+import { splitEntry } from '../../../../../src/definition/replica/writes/split-entry.ts';
 import type { SplitEntry } from '../../../../../src/node/apply/applier.ts';
 import type { Index, Term } from '../../../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../../../src/storage/library-format.ts';

@@ -1,5 +1,5 @@
 // The schema of the ledger's commands with `replicate: 'writes'`. Its conversion shows if it is skipped or repeated.
-import type { Schema, Validation } from '../../../../../src/definition/standard-schema.ts';
+import type { Schema, Validation } from '../../../../../src/definition/base/standard-schema.ts';
 import type { Transfer } from '../ledger.ts';
 
 export const CONVERTING_COMMANDS: readonly string[] = ['transfer', 'hold'];

@@ -10,7 +10,7 @@ import {
   EXAMPLES_MAX,
   type Import,
   type Preview,
-} from '../../../../../src/definition/admin/protocol.ts';
+} from '../../../../../src/definition/protocol/admin.ts';
 import { decodeRow } from '../../../../../src/definition/tables/row-reader.ts';
 import { type Encoded, encodeRow, itemOf } from '../../../../../src/definition/tables/row-writer.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';
