@@ -1,5 +1,5 @@
 // The form in which calls travel, encoded by the default codec. With `replicate: 'commands'`, the log stores commands in this form.
-// Otherwise it holds the entries of writes/entry.ts.
+// Otherwise it holds the entries of protocol/writes-entry.ts.
 //
 //     a command or query                  [1, name, input]
 //     a command with an idempotency key   [1, name, input, key, hash of the name and input, lifetime in milliseconds]
@@ -10,7 +10,7 @@
 //
 // The first number of a call is its format. In format 1, the input is the output of the caller's schema. Format 3 has the same
 // fields, but the input as the caller gave it, so that the replica's own schema converts it. Replicas that replay commands
-// refuse every format but 1. Format 2 is that of writes/entry.ts. A call with a caller, a user or a fence has them beside its format (origin.ts).
+// refuse every format but 1. Format 2 is that of protocol/writes-entry.ts. A call with a caller, a user or a fence has them beside its format (origin.ts).
 import { CommandRefused } from '../../common/errors.ts';
 import { isOrigin, NO_ORIGIN, type Origin } from './origin.ts';
 import { invalidValue, malformedCall } from './refusals.ts';

@@ -1,6 +1,6 @@
 // With `replicate: 'writes'`, an entry holds what a handler did, encoded by the default codec:
 //
-//     [2, name of the handler, hash of the call or 0, outcome, row writes (row-writes.ts), changes]
+//     [2, name of the handler, hash of the call or 0, outcome, row writes (replica/writes/row-writes.ts), changes]
 //
 // The name is for people who read the log, and ends with ` by CALLER` for the call of a named caller. Only an entry in a session has the hash, which tells a retry from another call.
 import { CommandFailed, type CommandRefused } from '../../common/errors.ts';

@@ -25,7 +25,7 @@ export interface LeaseRow {
   readonly queue?: string | undefined;
   /** The number of that worker's latest round. */
   readonly round?: number;
-  /** The id of the latest suspect task that the worker has claimed (queues/lanes.ts). */
+  /** The id of the latest suspect task that the worker has claimed (declaration/lanes.ts). */
   readonly suspect?: string | undefined;
   /** True if the code that granted the lease has `leaseEnded`. */
   readonly hasHandler?: true | undefined;

@@ -1,4 +1,4 @@
-// These hooks connect the state machine of a definition to its plugin (src/definition/replica) and to the lab. They are not public.
+// These hooks connect the state machine of a definition to its plugin and to the lab. They are not public.
 
 import type { PluginMetrics } from '../../../metrics/plugin-metrics.ts';
 import type { StateMachineHooks } from '../../../node/base/state-machine.ts';

@@ -1,4 +1,4 @@
-// The contract between a definition's tables and the components that run its handlers on a leader (src/definition/replica/writes).
+// The contract between a definition's tables and the components that run its handlers on a leader (plugin/leader).
 // They pass encoded calls in, and append the encoded entries that come out.
 
 import type { CommandRefused } from '../../../common/errors.ts';

@@ -1,4 +1,4 @@
-// Reads an entry (entry.ts) without decoding its result, which a replica only stores in a session and sends to the caller.
+// Reads an entry (protocol/writes-entry.ts) without decoding its result, which a replica only stores in a session and sends to the caller.
 import { unpackValue } from '../../../common/codec/value-unpacker.ts';
 import type { SplitEntry } from '../../../node/apply/applier.ts';
 import type { Outcome } from '../../base/envelope.ts';
