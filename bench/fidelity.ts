@@ -2,10 +2,10 @@
 
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
+import type { Scenario } from '../lab/model/scenario/scenario.ts';
 import { parseScenario } from '../lab/scenarios/parser/parse.ts';
 import { runOnProcesses } from '../lab/scenarios/runner/run-on-processes.ts';
 import { runScenario } from '../lab/scenarios/runner/run-scenario.ts';
-import type { Scenario } from '../lab/scenarios/scenario/scenario.ts';
 import type { Operation } from '../lab/worlds/workload/history.ts';
 import { median } from './support/percentile.ts';
 import { beginStep } from './support/progress.ts';

@@ -1,7 +1,7 @@
+import { ScenarioError } from '../../../lab/model/scenario/problems.ts';
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import { parseForRun } from '../../../lab/scenarios/parser/parse.ts';
 import { type Override, parseVariants } from '../../../lab/scenarios/parser/variants.ts';
-import { ScenarioError } from '../../../lab/scenarios/scenario/problems.ts';
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 import { printable } from '../../../src/platform/printable.ts';
 import { type CliEnvironment, FileRefused } from '../../environment.ts';
 import { shippedScenarioFile, shippedScenarioHint, shippedScenarios } from './shipped-scenarios.ts';

@@ -3,7 +3,7 @@
 // found, or else the timeline. The user's log lines and breakpoints then belong to that case.
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import {
   resultWithoutCluster,
   type ScenarioPlayOptions,

@@ -1,7 +1,7 @@
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import { comparisonOf, formatPair, type ParityResult } from '../../../lab/reports/report/parity.ts';
 import { nameOf } from '../../../lab/reports/report/replay.ts';
 import { style } from '../../../lab/reports/report/style.ts';
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 import { whyNotRunnable } from '../../../lab/worlds/world/processes/unsupported-features.ts';
 import { originOf } from '../../../lab/worlds/world/results/run-result.ts';
 import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';

@@ -1,11 +1,11 @@
 // What `kontiki run` prints about its finished runs.
 
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import { formatAggregate, formatBriefly } from '../../../lab/reports/report/aggregate.ts';
 import type { ComparedRuns } from '../../../lab/reports/report/comparison/figures.ts';
 import { formatComparison, formatVariantRemarks } from '../../../lab/reports/report/comparison/table.ts';
 import type { Style } from '../../../lab/reports/report/style.ts';
 import { formatVerdict, titleOf } from '../../../lab/reports/report/terminal.ts';
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 import type { RunResult } from '../../../lab/worlds/world/results/run-result.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
 import { widthOf } from '../../../src/tooling/table.ts';

@@ -1,6 +1,6 @@
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import type { RecordedRun } from '../../../lab/reports/report/page/page.ts';
 import { RunRecording } from '../../../lab/reports/report/page/run-recording.ts';
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 import { type RunResult, variantKey, verdicts } from '../../../lab/worlds/world/results/run-result.ts';
 import type { ReportMode } from './run-request.ts';
 import type { ChosenWorld, Runner } from './world.ts';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import { quote } from '../../../lab/reports/report/replay.ts';
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 import { spellingHint } from '../../../src/common/did-you-mean.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, replacesInput } from '../../environment.ts';

@@ -1,5 +1,5 @@
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 import { serveRequests } from '../../../lab/support/worker-threads.ts';
 import { measuring } from './comparing/measured-run.ts';
 

@@ -1,7 +1,7 @@
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import type { RecordedRun } from '../../../lab/reports/report/page/page.ts';
 import { nameOf, replayCommand } from '../../../lab/reports/report/replay.ts';
 import { style } from '../../../lab/reports/report/style.ts';
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 import { WorkerThreads } from '../../../lab/support/worker-threads.ts';
 import { originOf } from '../../../lab/worlds/world/results/run-result.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';

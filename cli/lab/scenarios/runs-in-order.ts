@@ -1,4 +1,4 @@
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import { formatCount, formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import type { ProgressLine } from '../../progress-line.ts';

@@ -2,9 +2,9 @@ import { createRequire } from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import { replayCommand } from '../../../lab/reports/report/replay.ts';
 import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 import { runOnCommand } from '../../../lab/user-tests/commands/command-run.ts';
 import type { AnyOptions } from '../../../lab/user-tests/service-under-faults/options.ts';
 import {

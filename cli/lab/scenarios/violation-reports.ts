@@ -1,7 +1,7 @@
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import { formatPage } from '../../../lab/reports/report/page/page.ts';
 import type { Style } from '../../../lab/reports/report/style.ts';
 import { row } from '../../../lab/reports/report/terminal.ts';
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 import type { RunResult } from '../../../lab/worlds/world/results/run-result.ts';
 import { type CliEnvironment, FileRefused } from '../../environment.ts';
 import type { ProgressLine } from '../../progress-line.ts';

@@ -1,8 +1,8 @@
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { idsUpTo } from '../../../lab/model/scenario/checks/membership-checks.ts';
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import { replayCommand } from '../../../lab/reports/report/replay.ts';
-import { idsUpTo } from '../../../lab/scenarios/scenario/checks/membership-checks.ts';
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 import type { ShownRun } from '../../../lab/user-tests/service-under-faults/scenario/play-on-application.ts';
 import type { ScenarioPlayOptions } from '../../../lab/user-tests/under-faults/cluster/scenario-play.ts';
 import { callToxiproxy } from '../../../lab/worlds/toxiproxy/client.ts';

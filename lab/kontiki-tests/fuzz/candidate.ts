@@ -1,8 +1,8 @@
 import { stringify } from 'yaml';
+import { ScenarioError } from '../../model/scenario/problems.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import { BY_TIMEOUT, type ScenarioDocument, type Settings } from '../../scenarios/generators/document.ts';
 import { scenarioOf } from '../../scenarios/parser/parse.ts';
-import { ScenarioError } from '../../scenarios/scenario/problems.ts';
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
 
 /** One input of the fuzzer: a scenario and the seed to run it with. */
 export interface Candidate {

@@ -1,5 +1,5 @@
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import { runScenario } from '../../scenarios/runner/run-scenario.ts';
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
 import type { Violation } from '../../worlds/checkers/checker.ts';
 import { takeSituations } from './probes.ts';
 

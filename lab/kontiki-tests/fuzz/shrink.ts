@@ -1,6 +1,6 @@
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import type { ScenarioDocument, StepDocument } from '../../scenarios/generators/document.ts';
 import { restrictToFaultModel } from '../../scenarios/generators/fault-model.ts';
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
 import type { Violation } from '../../worlds/checkers/checker.ts';
 import { bucketOf } from './bucket.ts';
 import { type Candidate, readDocument } from './candidate.ts';

@@ -1,10 +1,10 @@
 import type { z } from 'zod';
+import type { Contradiction, PartialScenario } from '../../model/scenario/checks/partial-scenario.ts';
 import type { ProcessFeature } from '../../worlds/world/processes/extension.ts';
 import type { SimulatedRandom } from '../../worlds/world/simulated/engine/random.ts';
 import type { SimulatedFeature } from '../../worlds/world/simulated/extension.ts';
 import type { Aim } from '../generators/aims.ts';
 import type { ScenarioDocument } from '../generators/document.ts';
-import type { Contradiction, PartialScenario } from '../scenario/checks/partial-scenario.ts';
 
 /**
  * Something that scenarios can exercise in addition to the key-value workload and the standard faults. Every part but

@@ -1,6 +1,6 @@
 import { parseDuration, parseDurationRange } from '../../../src/tooling/durations.ts';
+import { isRedundant, RESTART_WITHIN_MS } from '../../model/scenario/fault-traits.ts';
 import { MIN_VOTERS } from '../../worlds/faults/legal-change.ts';
-import { isRedundant, RESTART_WITHIN_MS } from '../scenario/fault-traits.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './document.ts';
 
 /** The clock drift bound, in percent, that is configured for replicas that use leases. */

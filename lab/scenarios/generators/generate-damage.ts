@@ -1,5 +1,5 @@
+import type { RotPlaces, RotTarget } from '../../model/scenario/scenario.ts';
 import type { SimulatedRandom } from '../../worlds/world/simulated/engine/random.ts';
-import type { RotPlaces, RotTarget } from '../scenario/scenario.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './document.ts';
 import { pick } from './families.ts';
 

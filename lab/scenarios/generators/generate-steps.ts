@@ -1,5 +1,5 @@
+import { triggers } from '../../model/scenario/scenario.ts';
 import type { SimulatedRandom } from '../../worlds/world/simulated/engine/random.ts';
-import { triggers } from '../scenario/scenario.ts';
 import type { Settings, StepDocument } from './document.ts';
 import { type Family, pick } from './families.ts';
 

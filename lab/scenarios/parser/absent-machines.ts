@@ -1,6 +1,6 @@
 // A step of a comparison may name machines that only its larger variants have, as a region's replicas are in a cluster of five.
 import { stringify } from 'yaml';
-import { idsUpTo } from '../scenario/checks/membership-checks.ts';
+import { idsUpTo } from '../../model/scenario/checks/membership-checks.ts';
 import { clusterSettings } from './schema.ts';
 
 /** A list of ids in a step, without those that the variant lacks. */

@@ -1,13 +1,17 @@
 import { formatDuration } from '../../../src/tooling/durations.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
+import { checkLeases } from '../../model/scenario/checks/lease-checks.ts';
+import { checkMembership, idsUpTo, rangeOf } from '../../model/scenario/checks/membership-checks.ts';
+import type {
+  Contradiction,
+  PartialScenario,
+  RepeatedStep,
+} from '../../model/scenario/checks/partial-scenario.ts';
+import { failsWrites, whyEndsByItself } from '../../model/scenario/fault-traits.ts';
+import type { Expectations, PartitionShape, Selector, TimelineStep } from '../../model/scenario/scenario.ts';
+import { itemsOf, selectsWorkers } from '../../model/scenario/values/selectors.ts';
+import type { Path } from '../../model/scenario/yaml-document.ts';
 import { features } from '../features/list.ts';
-import { checkLeases } from '../scenario/checks/lease-checks.ts';
-import { checkMembership, idsUpTo, rangeOf } from '../scenario/checks/membership-checks.ts';
-import type { Contradiction, PartialScenario, RepeatedStep } from '../scenario/checks/partial-scenario.ts';
-import { failsWrites, whyEndsByItself } from '../scenario/fault-traits.ts';
-import type { Expectations, PartitionShape, Selector, TimelineStep } from '../scenario/scenario.ts';
-import { itemsOf, selectsWorkers } from '../scenario/values/selectors.ts';
-import type { Path } from '../scenario/yaml-document.ts';
 
 /** Finds conflicts between settings that are each valid by themselves. */
 export function crossChecks(scenario: PartialScenario): Contradiction[] {

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { Fault } from '../scenario/scenario.ts';
+import type { Fault } from '../../model/scenario/scenario.ts';
 import {
   durationRange,
   expecting,
@@ -9,7 +9,7 @@ import {
   section,
   selector,
   size,
-} from '../scenario/settings.ts';
+} from '../../model/scenario/settings.ts';
 
 const failureModes = ['fail', 'hang', 'latency', 'full', 'rot'] as const;
 const placesExpected = 'an integer from 1 to 1000, all, missing-file or unreadable-file';

@@ -1,7 +1,7 @@
 import type { z } from 'zod';
 import { spellingHint } from '../../../src/common/did-you-mean.ts';
-import type { ScenarioProblem } from '../scenario/problems.ts';
-import type { Path, YamlDocument } from '../scenario/yaml-document.ts';
+import type { ScenarioProblem } from '../../model/scenario/problems.ts';
+import type { Path, YamlDocument } from '../../model/scenario/yaml-document.ts';
 import { adviceOnKey, adviceOnValue } from './other-words.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import type { Fault, PartitionShape, Selector } from '../scenario/scenario.ts';
-import { triggers } from '../scenario/scenario.ts';
+import type { Fault, PartitionShape, Selector } from '../../model/scenario/scenario.ts';
+import { triggers } from '../../model/scenario/scenario.ts';
 import {
   duration,
   durationRange,
@@ -15,8 +15,8 @@ import {
   replicaIds,
   section,
   selector,
-} from '../scenario/settings.ts';
-import { partitionShapes, selectorExpected } from '../scenario/values/selectors.ts';
+} from '../../model/scenario/settings.ts';
+import { partitionShapes, selectorExpected } from '../../model/scenario/values/selectors.ts';
 import { disk } from './disk-settings.ts';
 import { withFeatureSettings } from './feature-settings.ts';
 import { network } from './network-settings.ts';

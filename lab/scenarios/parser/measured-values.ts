@@ -1,8 +1,8 @@
 // A measured latency or loss has more digits than a scenario can express, such as half of a ping of 31 ms. It is rounded, and the
 // results say so.
 import { parseDurationRange } from '../../../src/tooling/durations.ts';
-import { parsePercentage } from '../scenario/values/percentages.ts';
-import type { Path } from '../scenario/yaml-document.ts';
+import { parsePercentage } from '../../model/scenario/values/percentages.ts';
+import type { Path } from '../../model/scenario/yaml-document.ts';
 
 /** Needs a digit before the point, so that `1ms...5s` stays as ambiguous as it was written. */
 const NUMBER = /(\d+\.\d+)\s*(ms|s|%)/gi;

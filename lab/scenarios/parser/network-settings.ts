@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { Fault, LinkSpec } from '../scenario/scenario.ts';
+import type { Fault, LinkSpec } from '../../model/scenario/scenario.ts';
 import {
   bandwidth,
   durationRange,
@@ -9,7 +9,7 @@ import {
   replicaIds,
   section,
   selector,
-} from '../scenario/settings.ts';
+} from '../../model/scenario/settings.ts';
 
 /** The settings that the fault `network` and the items of `network.links` share. */
 const conditions = {

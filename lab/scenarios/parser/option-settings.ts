@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { integer, section } from '../scenario/settings.ts';
+import { integer, section } from '../../model/scenario/settings.ts';
 
 type Range = readonly [from: number, to?: number];
 

@@ -1,6 +1,6 @@
 // The words of Jepsen, Toxiproxy and Chaos Mesh, and others that people guess. None of them is an alias. Each only makes an
 // error name the right setting, and show a line that works.
-import type { Path } from '../scenario/yaml-document.ts';
+import type { Path } from '../../model/scenario/yaml-document.ts';
 
 /** The right setting, a line that uses it, and the words that stand for it. */
 type Entry = readonly [setting: string, line: string, words: string];

@@ -1,8 +1,8 @@
 import { printable } from '../../../src/platform/printable.ts';
-import type { Contradiction } from '../scenario/checks/partial-scenario.ts';
-import { ScenarioError, type ScenarioProblem } from '../scenario/problems.ts';
-import type { Scenario, TimelineStep } from '../scenario/scenario.ts';
-import { type Path, type Position, readYaml, type YamlDocument } from '../scenario/yaml-document.ts';
+import type { Contradiction } from '../../model/scenario/checks/partial-scenario.ts';
+import { ScenarioError, type ScenarioProblem } from '../../model/scenario/problems.ts';
+import type { Scenario, TimelineStep } from '../../model/scenario/scenario.ts';
+import { type Path, type Position, readYaml, type YamlDocument } from '../../model/scenario/yaml-document.ts';
 import { crossChecks } from './cross-checks.ts';
 import {
   describeFound,

@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import type { PartialScenario } from '../scenario/checks/partial-scenario.ts';
+import type { PartialScenario } from '../../model/scenario/checks/partial-scenario.ts';
 import type { FlatIssue } from './explain-issues.ts';
 import { valueAt } from './explain-issues.ts';
 import { faultKeys, step as stepSchema } from './fault-settings.ts';

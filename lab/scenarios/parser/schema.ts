@@ -9,7 +9,7 @@ import {
   percentage,
   section,
   size,
-} from '../scenario/settings.ts';
+} from '../../model/scenario/settings.ts';
 import { step } from './fault-settings.ts';
 import { withFeatureSettings } from './feature-settings.ts';
 import { links } from './network-settings.ts';

@@ -1,5 +1,5 @@
-import type { Fault } from '../scenario/scenario.ts';
-import { durationRange, expecting, flag, integer, section, selector } from '../scenario/settings.ts';
+import type { Fault } from '../../model/scenario/scenario.ts';
+import { durationRange, expecting, flag, integer, section, selector } from '../../model/scenario/settings.ts';
 
 const failureModes = ['hang', 'latency', 'throw'] as const;
 

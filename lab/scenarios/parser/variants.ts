@@ -1,7 +1,7 @@
 import { printable } from '../../../src/platform/printable.ts';
-import { formatProblem, ScenarioError, type ScenarioProblem } from '../scenario/problems.ts';
-import type { Scenario } from '../scenario/scenario.ts';
-import { readYaml, type YamlDocument } from '../scenario/yaml-document.ts';
+import { formatProblem, ScenarioError, type ScenarioProblem } from '../../model/scenario/problems.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
+import { readYaml, type YamlDocument } from '../../model/scenario/yaml-document.ts';
 import { listsWithout, machinesIn } from './absent-machines.ts';
 import { formatPath } from './explain-issues.ts';
 import { readScenario, type ScenarioSource } from './parse.ts';

@@ -1,6 +1,7 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import type { Operation } from '../../worlds/workload/history.ts';
 import { ownBuild } from '../../worlds/world/processes/builds.ts';
 import { ProcessStage } from '../../worlds/world/processes/process-stage.ts';
@@ -9,7 +10,6 @@ import { notExpressed } from '../../worlds/world/processes/unsupported-features.
 import type { RunResult } from '../../worlds/world/results/run-result.ts';
 import { type PlayOptions, ScenarioRun } from '../../worlds/world/scenario-run.ts';
 import { features } from '../features/list.ts';
-import type { Scenario } from '../scenario/scenario.ts';
 
 export interface ProcessRunOptions extends PlayOptions {
   /**

@@ -1,9 +1,9 @@
 import { nodeClock } from '../../../src/platform/system/node-clock.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import type { RunResult } from '../../worlds/world/results/run-result.ts';
 import { type PlayOptions, ScenarioRun } from '../../worlds/world/scenario-run.ts';
 import { CheckedCluster } from '../../worlds/world/simulated/checked-cluster.ts';
 import { features } from '../features/list.ts';
-import type { Scenario } from '../scenario/scenario.ts';
 
 export interface RunOptions extends PlayOptions {
   /**

@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import { hasFault } from '../../scenarios/scenario/fault-traits.ts';
-import type { DiskOperation, Scenario } from '../../scenarios/scenario/scenario.ts';
-import type { DurationRange } from '../../scenarios/scenario/values/duration-range.ts';
+import { hasFault } from '../../model/scenario/fault-traits.ts';
+import type { DiskOperation, Scenario } from '../../model/scenario/scenario.ts';
+import type { DurationRange } from '../../model/scenario/values/duration-range.ts';
 import type { WorldObservation } from '../../worlds/checkers/checker.ts';
 import { Effects } from '../../worlds/faults/effects.ts';
 import { Holds } from '../../worlds/world/fault-effects/holds.ts';

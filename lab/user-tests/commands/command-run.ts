@@ -2,8 +2,8 @@ import { InvalidOptions } from '../../../src/common/errors.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { formatMoment } from '../../../src/tooling/quantities.ts';
 import { typeScriptHint } from '../../../src/tooling/typescript-hint.ts';
-import { idsUpTo } from '../../scenarios/scenario/checks/membership-checks.ts';
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
+import { idsUpTo } from '../../model/scenario/checks/membership-checks.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import { vacuousRunChecker } from '../../worlds/checkers/liveness/vacuous-run.ts';
 import {
   discountIfDelayed,

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { deserialize, serialize } from 'node:v8';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { DurationRange } from '../../scenarios/scenario/values/duration-range.ts';
+import type { DurationRange } from '../../model/scenario/values/duration-range.ts';
 import type { Effect } from '../../worlds/faults/effects.ts';
 import type { FaultRequest, Routes } from '../../worlds/world/processes/ipc/messages.ts';
 import type { RecordedObservation } from '../../worlds/world/processes/recording/observation-record.ts';

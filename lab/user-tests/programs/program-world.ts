@@ -1,6 +1,6 @@
 import { decodeClientRequest } from '../../../src/common/client-protocol/client-request.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { ProgramFaultSpec } from '../../scenarios/scenario/feature-specs.ts';
+import type { ProgramFaultSpec } from '../../model/scenario/feature-specs.ts';
 import { effective, type FaultHandle, skipped } from '../../worlds/faults/active-fault.ts';
 import type { World } from '../../worlds/faults/world.ts';
 import { Holds } from '../../worlds/world/fault-effects/holds.ts';

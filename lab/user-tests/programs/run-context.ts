@@ -3,7 +3,7 @@ import type { Schedule } from '../../../src/coordination/jobs/schedule.ts';
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../../src/service/options.ts';
-import type { RequestCourse } from '../../scenarios/scenario/feature-specs.ts';
+import type { RequestCourse } from '../../model/scenario/feature-specs.ts';
 import type { WorldObservation } from '../../worlds/checkers/checker.ts';
 import { SimulatedClock } from '../../worlds/world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../worlds/world/simulated/engine/process.ts';

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { DiskOperation } from '../../scenarios/scenario/scenario.ts';
-import type { DurationRange } from '../../scenarios/scenario/values/duration-range.ts';
+import type { DiskOperation } from '../../model/scenario/scenario.ts';
+import type { DurationRange } from '../../model/scenario/values/duration-range.ts';
 import { healAll } from '../../worlds/faults/active-fault.ts';
 import { Effects } from '../../worlds/faults/effects.ts';
 import type { Hardware } from '../../worlds/world/simulated/hardware.ts';

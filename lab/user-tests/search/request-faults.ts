@@ -1,5 +1,5 @@
 // The ways in which one request can go wrong. All but the last two are those of a request to a system outside the cluster.
-import type { RequestCourse } from '../../scenarios/scenario/feature-specs.ts';
+import type { RequestCourse } from '../../model/scenario/feature-specs.ts';
 import { pick, type SimulatedRandom } from '../../worlds/world/simulated/engine/random.ts';
 import { formatLength } from './print.ts';
 

@@ -1,6 +1,6 @@
 // The names that the option `faults` takes in `underFaults`, `simulate` and `serviceUnderFaults`. Each name draws the fault of
 // a scenario's step, which a `Timeline` then injects, so a name has the same effect in all three.
-import type { Fault, Selector } from '../../scenarios/scenario/scenario.ts';
+import type { Fault, Selector } from '../../model/scenario/scenario.ts';
 import { pick, type SimulatedRandom } from '../../worlds/world/simulated/engine/random.ts';
 import { formatLength } from './print.ts';
 import { courseOf, type RequestVariant } from './request-faults.ts';

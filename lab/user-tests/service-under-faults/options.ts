@@ -11,7 +11,7 @@ import {
 } from '../../../src/raft/option-validation.ts';
 import { serviceOptions } from '../../../src/service/options.ts';
 import type { Service } from '../../../src/service/service.ts';
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import {
   type AnyRelease,
   anApplication,

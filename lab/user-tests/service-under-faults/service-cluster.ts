@@ -1,6 +1,6 @@
+import { idsUpTo } from '../../model/scenario/checks/membership-checks.ts';
 import { SimulatedFailover } from '../../scenarios/features/failover/simulated-failover.ts';
 import { parseScenario } from '../../scenarios/parser/parse.ts';
-import { idsUpTo } from '../../scenarios/scenario/checks/membership-checks.ts';
 import type { World } from '../../worlds/faults/world.ts';
 import { linksOf } from '../../worlds/world/simulated/cluster.ts';
 import { Simulation } from '../../worlds/world/simulated/engine/simulation.ts';

@@ -1,4 +1,4 @@
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import { defaultSeed } from '../../support/default-seed.ts';
 import { outOfTime } from '../../support/undecided.ts';
 import { describeFailure } from '../programs/explanation/describe-failure.ts';

@@ -1,5 +1,5 @@
 import type * as fc from 'fast-check';
-import type { Scenario, TimelineStep } from '../../scenarios/scenario/scenario.ts';
+import type { Scenario, TimelineStep } from '../../model/scenario/scenario.ts';
 import { SimulatedRandom } from '../../worlds/world/simulated/engine/random.ts';
 import type { Step } from '../under-faults/cluster/clients.ts';
 import { generateFaults } from '../under-faults/cluster/generate-faults.ts';

@@ -1,4 +1,4 @@
-import type { Fault, Scenario } from '../../scenarios/scenario/scenario.ts';
+import type { Fault, Scenario } from '../../model/scenario/scenario.ts';
 import { unsupportedIn } from '../../worlds/world/subjects/limits.ts';
 import { tolerableFaults } from '../under-faults/cluster/search-clusters.ts';
 import { ignoredExpectations } from '../under-faults/warnings.ts';

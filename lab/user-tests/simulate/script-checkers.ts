@@ -1,6 +1,6 @@
-import { staysWithinDrift } from '../../scenarios/scenario/checks/lease-checks.ts';
-import { hasFault, hasTrueClocks } from '../../scenarios/scenario/fault-traits.ts';
-import type { Scenario, TimelineStep } from '../../scenarios/scenario/scenario.ts';
+import { staysWithinDrift } from '../../model/scenario/checks/lease-checks.ts';
+import { hasFault, hasTrueClocks } from '../../model/scenario/fault-traits.ts';
+import type { Scenario, TimelineStep } from '../../model/scenario/scenario.ts';
 import type { Checker, Violation, WorldObservation } from '../../worlds/checkers/checker.ts';
 import { CheckerSet } from '../../worlds/checkers/checker-set.ts';
 import { SessionLifetime } from '../../worlds/checkers/history/session-lifetime.ts';

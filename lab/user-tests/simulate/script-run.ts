@@ -1,5 +1,5 @@
+import type { Scenario, TimelineStep } from '../../model/scenario/scenario.ts';
 import { RunRecording } from '../../reports/report/page/run-recording.ts';
-import type { Scenario, TimelineStep } from '../../scenarios/scenario/scenario.ts';
 import type { Violation, WorldObservation } from '../../worlds/checkers/checker.ts';
 import type { Injection } from '../../worlds/world/results/run-result.ts';
 import type { ShownCall } from '../../worlds/world/results/shown-call.ts';

@@ -1,7 +1,7 @@
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import type { Definition } from '../../../src/definition/define.ts';
 import type { StateMachine } from '../../../src/node/base/state-machine.ts';
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import type { FaultName } from '../search/vocabulary.ts';
 
 /** A state machine with any command, query and result types. */

@@ -1,5 +1,5 @@
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import { parseScenario } from '../../scenarios/parser/parse.ts';
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
 import { expectationsIn } from '../../worlds/world/subjects/limits.ts';
 import type { Gap } from '../search/gaps.ts';
 import type { UnderFaultsReport } from './options.ts';

@@ -1,6 +1,6 @@
 import type { Observation } from '../../../src/node/base/observation.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { RotTarget } from '../../scenarios/scenario/scenario.ts';
+import type { RotTarget } from '../../model/scenario/scenario.ts';
 
 /**
  * One event observed in a test cluster, simulated or real. The checkers receive all events in a single total

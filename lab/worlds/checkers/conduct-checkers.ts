@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
-import { hasTrueClocks } from '../../scenarios/scenario/fault-traits.ts';
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
+import { hasTrueClocks } from '../../model/scenario/fault-traits.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import type { Checker } from './checker.ts';
 import { MessageSizes } from './raft/message-sizes.ts';
 import { MessagesHandled } from './raft/messages-handled.ts';

@@ -1,8 +1,8 @@
 import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import { staysWithinDrift } from '../../scenarios/scenario/checks/lease-checks.ts';
-import { corruptsState, hasFault, hasTrueClocks } from '../../scenarios/scenario/fault-traits.ts';
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
+import { staysWithinDrift } from '../../model/scenario/checks/lease-checks.ts';
+import { corruptsState, hasFault, hasTrueClocks } from '../../model/scenario/fault-traits.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import { usesClientProtocol } from '../workload/external-clients.ts';
 import type { History } from '../workload/history.ts';
 import type { KvCommand } from '../workload/kv.ts';

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { BegunStep, Fault } from '../../scenarios/scenario/scenario.ts';
+import type { BegunStep, Fault } from '../../model/scenario/scenario.ts';
 
 /** A fault that has been injected. */
 export interface ActiveFault {

@@ -1,4 +1,4 @@
-import type { DiskOperation } from '../../scenarios/scenario/scenario.ts';
+import type { DiskOperation } from '../../model/scenario/scenario.ts';
 
 /** A consequence of a fault on one machine or link. */
 export type Effect =

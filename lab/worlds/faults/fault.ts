@@ -1,6 +1,6 @@
 import type { Random } from '../../../src/platform/random.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import { describeFeatureFault } from '../../scenarios/scenario/fault-traits.ts';
+import { describeFeatureFault } from '../../model/scenario/fault-traits.ts';
 import { type ActiveFault, effective, type InjectableFault, skipped, type Targets } from './active-fault.ts';
 import { injectClockFault, injectDiskFault, injectStateMachineFault } from './machine.ts';
 import { injectNetworkFault, injectPartition } from './network.ts';

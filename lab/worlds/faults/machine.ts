@@ -6,7 +6,7 @@ import type {
   RotPlaces,
   RotTarget,
   StateMachineFaultSpec,
-} from '../../scenarios/scenario/scenario.ts';
+} from '../../model/scenario/scenario.ts';
 import { type ActiveFault, effective, healAll, skipped, unlessAny } from './active-fault.ts';
 import type { Effect } from './effects.ts';
 import type { World } from './world.ts';

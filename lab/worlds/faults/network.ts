@@ -1,9 +1,9 @@
 import type { Random } from '../../../src/platform/random.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import { type LinkCondition, linkConditionsOf } from '../../scenarios/scenario/link-conditions.ts';
-import { appliesTo } from '../../scenarios/scenario/link-settings.ts';
-import type { Fault, PartitionShape } from '../../scenarios/scenario/scenario.ts';
-import type { DurationRange } from '../../scenarios/scenario/values/duration-range.ts';
+import { type LinkCondition, linkConditionsOf } from '../../model/scenario/link-conditions.ts';
+import { appliesTo } from '../../model/scenario/link-settings.ts';
+import type { Fault, PartitionShape } from '../../model/scenario/scenario.ts';
+import type { DurationRange } from '../../model/scenario/values/duration-range.ts';
 import { type ActiveFault, type Targets, unlessAny } from './active-fault.ts';
 import type { Effect } from './effects.ts';
 import type { Link, LinkDegradation, World } from './world.ts';

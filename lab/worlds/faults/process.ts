@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { Fault } from '../../scenarios/scenario/scenario.ts';
+import type { Fault } from '../../model/scenario/scenario.ts';
 import { type ActiveFault, effective, healAll, skipped } from './active-fault.ts';
 import type { World } from './world.ts';
 

@@ -1,7 +1,7 @@
 import type { Random } from '../../../src/platform/random.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { MembershipWish, Selector } from '../../scenarios/scenario/scenario.ts';
-import { itemsOf } from '../../scenarios/scenario/values/selectors.ts';
+import type { MembershipWish, Selector } from '../../model/scenario/scenario.ts';
+import { itemsOf } from '../../model/scenario/values/selectors.ts';
 import { randomChange } from './legal-change.ts';
 import { newMetadata } from './membership.ts';
 import type { ResolvedChange, World } from './world.ts';

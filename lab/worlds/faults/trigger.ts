@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { Fault, Selector, TriggerName } from '../../scenarios/scenario/scenario.ts';
+import type { Fault, Selector, TriggerName } from '../../model/scenario/scenario.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
 
 /**

@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Metadata } from '../../../src/raft/membership/configuration.ts';
-import type { FeatureFault } from '../../scenarios/scenario/fault-traits.ts';
-import type { DiskOperation, RotPlaces, RotTarget } from '../../scenarios/scenario/scenario.ts';
-import type { DurationRange } from '../../scenarios/scenario/values/duration-range.ts';
+import type { FeatureFault } from '../../model/scenario/fault-traits.ts';
+import type { DiskOperation, RotPlaces, RotTarget } from '../../model/scenario/scenario.ts';
+import type { DurationRange } from '../../model/scenario/values/duration-range.ts';
 import type { FaultHandle, Targets } from './active-fault.ts';
 import type { Effects } from './effects.ts';
 

@@ -1,5 +1,5 @@
 import type { Random } from '../../../src/platform/random.ts';
-import type { BurstsSpec } from '../../scenarios/scenario/feature-specs.ts';
+import type { BurstsSpec } from '../../model/scenario/feature-specs.ts';
 
 const CALLS_MIN = 10;
 const CALLS_MAX = 30;

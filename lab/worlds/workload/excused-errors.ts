@@ -1,6 +1,6 @@
 import { codeOf, messageOf } from '../../../src/platform/thrown-value.ts';
-import { corruptsState, fillsDisk, hasFault } from '../../scenarios/scenario/fault-traits.ts';
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
+import { corruptsState, fillsDisk, hasFault } from '../../model/scenario/fault-traits.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
 
 /** Whether a scenario can cause an error. */
 type Excuse = (scenario: Scenario, error: unknown) => boolean;

@@ -1,7 +1,7 @@
 import { dialTiming } from '../../../src/client/options.ts';
 import type { RequestOptions } from '../../../src/common/requests/request.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { WorkloadSpec } from '../../scenarios/scenario/scenario.ts';
+import type { WorkloadSpec } from '../../model/scenario/scenario.ts';
 import type { KvResult } from './history.ts';
 import type { KvCommand, KvQuery } from './kv.ts';
 

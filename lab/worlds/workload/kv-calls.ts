@@ -1,5 +1,5 @@
 import type { Random } from '../../../src/platform/random.ts';
-import type { QuietSpec, WorkloadSpec } from '../../scenarios/scenario/scenario.ts';
+import type { QuietSpec, WorkloadSpec } from '../../model/scenario/scenario.ts';
 import type { KvCall, KvResult } from './history.ts';
 import type { KvCommand } from './kv.ts';
 import { textOfValue } from './value-text.ts';

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { Random } from '../../../src/platform/random.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { OverloadSpec, WorkloadSpec } from '../../scenarios/scenario/scenario.ts';
+import type { OverloadSpec, WorkloadSpec } from '../../model/scenario/scenario.ts';
 import type { Bursts } from './bursts.ts';
 import { type ExternalClient, isExternal } from './external-clients.ts';
 import { History, type KvCall, type KvResult, type Operation } from './history.ts';

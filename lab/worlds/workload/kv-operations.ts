@@ -2,7 +2,7 @@ import { NotLeader, OutcomeUnknown, Overloaded, SessionExpired } from '../../../
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { Random } from '../../../src/platform/random.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { WorkloadSpec } from '../../scenarios/scenario/scenario.ts';
+import type { WorkloadSpec } from '../../model/scenario/scenario.ts';
 import type { ExternalClient } from './external-clients.ts';
 import type { History, KvCall, KvResult, Operation } from './history.ts';
 import type { KvCommand } from './kv.ts';

@@ -1,5 +1,5 @@
 // What the lab's own clients, and not the cluster, contribute to the figures of a run.
-import type { WorkloadSpec } from '../../scenarios/scenario/scenario.ts';
+import type { WorkloadSpec } from '../../model/scenario/scenario.ts';
 import type { Outage } from './availability.ts';
 import { isExternal } from './external-clients.ts';
 import type { Operation } from './history.ts';

@@ -8,10 +8,10 @@ import {
 } from '../../../src/raft/membership/configuration.ts';
 import { isQuorum } from '../../../src/raft/membership/quorum.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
-import { idsUpTo } from '../../scenarios/scenario/checks/membership-checks.ts';
-import { holdsDurableState } from '../../scenarios/scenario/fault-traits.ts';
-import type { RotPlaces, RotTarget, Scenario } from '../../scenarios/scenario/scenario.ts';
-import type { DurationRange } from '../../scenarios/scenario/values/duration-range.ts';
+import { idsUpTo } from '../../model/scenario/checks/membership-checks.ts';
+import { holdsDurableState } from '../../model/scenario/fault-traits.ts';
+import type { RotPlaces, RotTarget, Scenario } from '../../model/scenario/scenario.ts';
+import type { DurationRange } from '../../model/scenario/values/duration-range.ts';
 import type { Violation, WorldObservation } from '../checkers/checker.ts';
 import { healAll } from '../faults/active-fault.ts';
 import { newcomersOf } from '../faults/membership.ts';

@@ -1,5 +1,5 @@
-import { hasFault } from '../../scenarios/scenario/fault-traits.ts';
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
+import { hasFault } from '../../model/scenario/fault-traits.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import { LeadershipBounds } from '../checkers/liveness/leadership-bounds.ts';
 import { overloadRefused } from '../checkers/liveness/overload-refused.ts';
 import { serviceChecker } from '../checkers/liveness/service-obligations.ts';

@@ -5,8 +5,8 @@ import {
 } from '../../../src/common/client-protocol/client-request.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { ClientWelcome, Dial } from '../../../src/transport/client-channel.ts';
-import { idsUpTo } from '../../scenarios/scenario/checks/membership-checks.ts';
-import type { ClusterSpec, Scenario } from '../../scenarios/scenario/scenario.ts';
+import { idsUpTo } from '../../model/scenario/checks/membership-checks.ts';
+import type { ClusterSpec, Scenario } from '../../model/scenario/scenario.ts';
 import type { ExternalClient } from '../workload/external-clients.ts';
 import type { KvResult } from '../workload/history.ts';
 import type { KvCommand, KvQuery } from '../workload/kv.ts';

@@ -1,7 +1,7 @@
 import type { Observation } from '../../../src/node/base/observation.ts';
 import type { RaftNode } from '../../../src/node/raft-node.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { RotPlaces, RotTarget } from '../../scenarios/scenario/scenario.ts';
+import type { RotPlaces, RotTarget } from '../../model/scenario/scenario.ts';
 import type { FaultableMachine } from '../faults/world.ts';
 import type { SupervisedMachine } from './supervisor.ts';
 

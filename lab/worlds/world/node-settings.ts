@@ -3,7 +3,7 @@ import { scalingSnapshotPolicy } from '../../../src/node/snapshots/scaling-polic
 import { type SnapshotPolicyOptions, snapshotPolicy } from '../../../src/node/snapshots/snapshot-policy.ts';
 import type { RaftOptions } from '../../../src/raft/options.ts';
 import type { FileStorageOptions } from '../../../src/storage/index.ts';
-import type { ClusterSpec } from '../../scenarios/scenario/scenario.ts';
+import type { ClusterSpec } from '../../model/scenario/scenario.ts';
 
 /**
  * Converts a scenario's cluster settings to `RaftNode` options.

@@ -1,6 +1,6 @@
-import { failsWrites, fillsDisk } from '../../scenarios/scenario/fault-traits.ts';
-import { notesOnLoss, notesOnMildFaults, notesOnSettings } from '../../scenarios/scenario/network-notes.ts';
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
+import { failsWrites, fillsDisk } from '../../model/scenario/fault-traits.ts';
+import { notesOnLoss, notesOnMildFaults, notesOnSettings } from '../../model/scenario/network-notes.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import type { Violation, WorldObservation } from '../checkers/checker.ts';
 import type { CheckerResult } from '../checkers/checker-set.ts';
 import { DamageRepaired } from '../checkers/durability/damage-repaired.ts';

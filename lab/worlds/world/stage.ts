@@ -1,6 +1,6 @@
 import type { Random } from '../../../src/platform/random.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { Scenario } from '../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../model/scenario/scenario.ts';
 import type { Checker, Violation, WorldObservation } from '../checkers/checker.ts';
 import type { CheckerResult } from '../checkers/checker-set.ts';
 import type { Leaders } from '../checkers/liveness/leadership-bounds.ts';

@@ -6,7 +6,7 @@ import {
   needsProcess,
   RESTART_WITHIN_MS,
   whyEndsByItself,
-} from '../../scenarios/scenario/fault-traits.ts';
+} from '../../model/scenario/fault-traits.ts';
 import type {
   BegunStep,
   Fault,
@@ -14,8 +14,8 @@ import type {
   MembershipWish,
   TimelineStep,
   TriggerName,
-} from '../../scenarios/scenario/scenario.ts';
-import { selectsWorkers } from '../../scenarios/scenario/values/selectors.ts';
+} from '../../model/scenario/scenario.ts';
+import { selectsWorkers } from '../../model/scenario/values/selectors.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
 import type { ActiveFault, InjectableFault } from '../faults/active-fault.ts';
 import { injectFault, resolveTargets } from '../faults/fault.ts';

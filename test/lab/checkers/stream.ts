@@ -1,4 +1,4 @@
-import type { RotTarget } from '../../../lab/scenarios/scenario/scenario.ts';
+import type { RotTarget } from '../../../lab/model/scenario/scenario.ts';
 import type { Checker, Violation, WorldObservation } from '../../../lab/worlds/checkers/checker.ts';
 import { CheckerSet } from '../../../lab/worlds/checkers/checker-set.ts';
 import type { Observation } from '../../../src/node/base/observation.ts';

@@ -1,4 +1,4 @@
-import type { MembershipWish } from '../../../lab/scenarios/scenario/scenario.ts';
+import type { MembershipWish } from '../../../lab/model/scenario/scenario.ts';
 import type { ResolvedChange } from '../../../lab/worlds/faults/world.ts';
 
 const nothing = { add: [], addLearners: [], promote: [], replace: [] } as const;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import type { Fault } from '../../../lab/model/scenario/scenario.ts';
 import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
-import type { Fault } from '../../../lab/scenarios/scenario/scenario.ts';
 import { injectFault } from '../../../lab/worlds/faults/fault.ts';
 import { CheckedCluster } from '../../../lab/worlds/world/simulated/checked-cluster.ts';
 

@@ -4,8 +4,8 @@ import type {
   MembershipWish,
   PartitionShape,
   Selector,
-} from '../../../lab/scenarios/scenario/scenario.ts';
-import { parseSelector } from '../../../lab/scenarios/scenario/values/selectors.ts';
+} from '../../../lab/model/scenario/scenario.ts';
+import { parseSelector } from '../../../lab/model/scenario/values/selectors.ts';
 import { injectFault, resolveTargets } from '../../../lab/worlds/faults/fault.ts';
 import { describeChange, namedIn } from '../../../lab/worlds/faults/membership.ts';
 import { resolveChange, resolveSelector } from '../../../lab/worlds/faults/selectors.ts';

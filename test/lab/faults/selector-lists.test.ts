@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { groupsIn } from '../../../lab/model/scenario/values/selectors.ts';
 import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
 import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
-import { groupsIn } from '../../../lab/scenarios/scenario/values/selectors.ts';
 import { resolveTargets } from '../../../lab/worlds/faults/fault.ts';
 import { bindTriggerReplica } from '../../../lab/worlds/faults/trigger.ts';
 import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { readDocument } from '../../../lab/kontiki-tests/fuzz/candidate.ts';
 import { generateScenario } from '../../../lab/kontiki-tests/fuzz/generate-scenario.ts';
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import { clientLimits } from '../../../lab/worlds/world/external-client.ts';
 import { nodeSettings, snapshotSettings, storageSettings } from '../../../lab/worlds/world/node-settings.ts';
 import { SimulatedRandom } from '../../../lab/worlds/world/simulated/engine/random.ts';

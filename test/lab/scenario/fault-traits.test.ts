@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { holdsDurableState } from '../../../lab/scenarios/scenario/fault-traits.ts';
+import { holdsDurableState } from '../../../lab/model/scenario/fault-traits.ts';
 
 test.each([
   ['hard-state', true],

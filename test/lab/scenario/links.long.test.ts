@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { parseScenario, runScenario } from '../../../lab/index.ts';
+import { baselineOf } from '../../../lab/model/scenario/link-settings.ts';
 import { runOnProcesses } from '../../../lab/scenarios/runner/run-on-processes.ts';
-import { baselineOf } from '../../../lab/scenarios/scenario/link-settings.ts';
 import { playOnApplication } from '../../../lab/user-tests/service-under-faults/scenario/play-on-application.ts';
 
 const WRITES = 'workload: {clients: 1, operations-per-second: 5, mix: {write: 1}}';

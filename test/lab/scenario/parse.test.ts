@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { ScenarioError } from '../../../lab/model/scenario/problems.ts';
+import type { Fault, Scenario } from '../../../lab/model/scenario/scenario.ts';
 import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
-import { ScenarioError } from '../../../lab/scenarios/scenario/problems.ts';
-import type { Fault, Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 
 const parse = (text: string, file = 'lab/my-case.yaml'): Scenario => parseScenario({ text, file });
 const faultOf = (item: string): Fault | undefined =>

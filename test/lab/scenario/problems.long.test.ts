@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { ScenarioError } from '../../../lab/model/scenario/problems.ts';
 import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
-import { ScenarioError } from '../../../lab/scenarios/scenario/problems.ts';
 
 const selectorExpected =
   'a selector: leader, follower, 2 followers, all followers, minority, majority, 2 random, all, it, one worker, ' +

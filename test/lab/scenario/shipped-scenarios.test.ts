@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { idsUpTo } from '../../../lab/model/scenario/checks/membership-checks.ts';
+import type { Fault, Scenario } from '../../../lab/model/scenario/scenario.ts';
 import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
-import { idsUpTo } from '../../../lab/scenarios/scenario/checks/membership-checks.ts';
-import type { Fault, Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 
 const folder = new URL('../../../scenarios/', import.meta.url);
 const files = readdirSync(folder).filter((name) => name.endsWith('.yaml'));

@@ -1,4 +1,4 @@
-import type { WorkloadSpec } from '../../../lab/scenarios/scenario/scenario.ts';
+import type { WorkloadSpec } from '../../../lab/model/scenario/scenario.ts';
 import type { KvResult } from '../../../lab/worlds/workload/history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine } from '../../../lab/worlds/workload/kv.ts';
 import { KvClients } from '../../../lab/worlds/workload/kv-clients.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
 import { parseScenario } from '../../../lab/scenarios/parser/parse.ts';
 import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
-import type { Scenario } from '../../../lab/scenarios/scenario/scenario.ts';
 import type { WorldObservation } from '../../../lab/worlds/checkers/checker.ts';
 import { CheckedCluster } from '../../../lab/worlds/world/simulated/checked-cluster.ts';
 

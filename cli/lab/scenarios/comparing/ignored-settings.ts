@@ -1,7 +1,7 @@
 // A comparison of a setting that the run ignores would show equal rows, from which a user would conclude that it does not matter.
 import { parse } from 'yaml';
+import type { Scenario } from '../../../../lab/model/scenario/scenario.ts';
 import { features } from '../../../../lab/scenarios/features/list.ts';
-import type { Scenario } from '../../../../lab/scenarios/scenario/scenario.ts';
 import { notExpressed } from '../../../../lab/worlds/world/processes/unsupported-features.ts';
 
 type Chosen = Readonly<Partial<Record<'app' | 'machine' | 'command' | 'world', string | undefined>>>;

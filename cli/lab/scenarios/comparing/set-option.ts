@@ -1,5 +1,5 @@
+import { inlineYaml, readYaml } from '../../../../lab/model/scenario/yaml-document.ts';
 import { type Override, overlap } from '../../../../lab/scenarios/parser/variants.ts';
-import { inlineYaml, readYaml } from '../../../../lab/scenarios/scenario/yaml-document.ts';
 import { formatCount } from '../../../../src/tooling/quantities.ts';
 
 const VARIANTS_MAX = 100;

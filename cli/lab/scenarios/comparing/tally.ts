@@ -1,6 +1,6 @@
+import type { Scenario } from '../../../../lab/model/scenario/scenario.ts';
 import { type ComparedRuns, measuredRuns } from '../../../../lab/reports/report/comparison/figures.ts';
 import { addTo, type LatencyHistogram } from '../../../../lab/reports/report/comparison/latency-histogram.ts';
-import type { Scenario } from '../../../../lab/scenarios/scenario/scenario.ts';
 import type { RunResult } from '../../../../lab/worlds/world/results/run-result.ts';
 import type { FinishedRun } from '../runs-in-order.ts';
 

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { printable } from '../../../../src/platform/printable.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
+import { inlineYaml, type Path } from '../../../model/scenario/yaml-document.ts';
 import { valueAt } from '../../../scenarios/parser/explain-issues.ts';
 import { scenarioJsonSchema } from '../../../scenarios/parser/json-schema.ts';
 import { documentOf } from '../../../scenarios/parser/parse.ts';
 import { scenarioSchema } from '../../../scenarios/parser/schema.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
-import { inlineYaml, type Path } from '../../../scenarios/scenario/yaml-document.ts';
 
 /**
  * Returns the settings in which a scenario differs from the first of a comparison, such as `cluster.replicas is 5 instead of 3`.

@@ -1,6 +1,6 @@
 // A comparison must change one thing, or say what else it changed.
-import { idsUpTo } from '../../../scenarios/scenario/checks/membership-checks.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import { idsUpTo } from '../../../model/scenario/checks/membership-checks.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import { isExternal, machineOfClient } from '../../../worlds/workload/external-clients.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { printable } from '../../../../src/platform/printable.ts';
 import { formatCount, formatCounted } from '../../../../src/tooling/quantities.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import { type RunResult, verdicts } from '../../../worlds/world/results/run-result.ts';
 import { wasMachineTooBusy } from '../machine-too-busy.ts';
 import { settingsOf } from '../replay.ts';

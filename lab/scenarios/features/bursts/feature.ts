@@ -1,5 +1,5 @@
+import { duration, section } from '../../../model/scenario/settings.ts';
 import type { ScenarioDocument } from '../../generators/document.ts';
-import { duration, section } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 
 const BURSTS_PER_MILLE = 250;

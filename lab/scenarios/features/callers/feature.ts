@@ -1,7 +1,7 @@
+import { integer } from '../../../model/scenario/settings.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { ScenarioDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
-import { integer } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 import { conflictsOfOwnHosts, generateFaults } from '../own-hosts/faults.ts';
 import { SimulatedCallers } from './simulated-callers.ts';

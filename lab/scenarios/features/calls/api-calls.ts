@@ -1,9 +1,9 @@
 import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
+import type { CallKind, CallsSpec } from '../../../model/scenario/feature-specs.ts';
 import type { WorldObservation } from '../../../worlds/checkers/checker.ts';
 import type { Bursts } from '../../../worlds/workload/bursts.ts';
 import { hasExternalClients } from '../../../worlds/workload/external-clients.ts';
 import type { GroupDriver } from '../../../worlds/world/simulated/checked-group.ts';
-import type { CallKind, CallsSpec } from '../../scenario/feature-specs.ts';
 import { abortChange, stepDown, transfer, updateMember } from './admin-calls.ts';
 import { Caller, type CallerOptions } from './caller.ts';
 import { awaitLargeAnswer, large } from './large-calls.ts';

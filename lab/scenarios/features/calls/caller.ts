@@ -2,6 +2,8 @@ import { CommandRefused, KontikiError } from '../../../../src/common/errors.ts';
 import type { RequestOptions } from '../../../../src/common/requests/request.ts';
 import type { Clock } from '../../../../src/platform/clock.ts';
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
+import { hasTrueClocks } from '../../../model/scenario/fault-traits.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { Violation } from '../../../worlds/checkers/checker.ts';
 import type { Bursts } from '../../../worlds/workload/bursts.ts';
 import { describeUnexcused, isExcused } from '../../../worlds/workload/excused-errors.ts';
@@ -13,8 +15,6 @@ import type { KvNode } from '../../../worlds/world/simulated/checked-group.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { ClientPlatform } from '../../../worlds/world/simulated/wiring.ts';
 import type { ObservedReplicas } from '../../../worlds/world/stage.ts';
-import { hasTrueClocks } from '../../scenario/fault-traits.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
 import type { CallProperty } from './call-properties.ts';
 import type { StateHistory } from './state-history.ts';
 

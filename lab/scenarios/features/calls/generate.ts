@@ -1,7 +1,7 @@
+import { callKinds } from '../../../model/scenario/feature-specs.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { ScenarioDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
-import { callKinds } from '../../scenario/feature-specs.ts';
 
 /** The share of scenarios, in thousandths, whose workload has `calls`. */
 const CALLS_PER_MILLE = 400;

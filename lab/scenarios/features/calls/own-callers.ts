@@ -1,11 +1,11 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { members } from '../../../../src/raft/membership/configuration.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import {
   isQuorumEnough,
   whyServiceIsNotOwed,
 } from '../../../worlds/checkers/liveness/service-obligations.ts';
 import { findHealthyQuorum } from '../../../worlds/world/availability/healthy-quorum.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
 import type { Caller } from './caller.ts';
 import { request } from './request-calls.ts';
 

@@ -20,10 +20,10 @@ import {
   members,
 } from '../../../../src/raft/membership/configuration.ts';
 import type { Dial } from '../../../../src/transport/client-channel.ts';
+import type { CallsSpec } from '../../../model/scenario/feature-specs.ts';
 import type { WorldObservation } from '../../../worlds/checkers/checker.ts';
 import type { Bursts } from '../../../worlds/workload/bursts.ts';
 import type { RemoteOperator } from '../../../worlds/world/membership/admin-calls.ts';
-import type { CallsSpec } from '../../scenario/feature-specs.ts';
 import { mayDepose } from './admin-calls.ts';
 import { type Caller, type Contract, type Ending, hadNoEffect } from './caller.ts';
 import { intrude } from './intruder.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import { callKinds } from '../../scenario/feature-specs.ts';
-import { flag, integer, keyword, section } from '../../scenario/settings.ts';
+import { callKinds } from '../../../model/scenario/feature-specs.ts';
+import { flag, integer, keyword, section } from '../../../model/scenario/settings.ts';
 
 /** The schema of `workload.calls`. */
 export const calls = section({

@@ -1,10 +1,10 @@
+import { keyword } from '../../../model/scenario/settings.ts';
 import { describeMembers } from '../../../worlds/world/availability/agreement.ts';
 import { MemberLag } from '../../../worlds/world/availability/member-lag.ts';
 import type { GroupDriver } from '../../../worlds/world/simulated/checked-group.ts';
 import type { Extension, SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import { firstGroup } from '../../../worlds/world/simulated/program.ts';
 import type { ScenarioDocument } from '../../generators/document.ts';
-import { keyword } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 
 const LOADED_PER_MILLE = 400;

@@ -1,4 +1,4 @@
-import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
+import type { Contradiction, PartialScenario } from '../../../model/scenario/checks/partial-scenario.ts';
 
 /** Rejects the settings and steps that conflict with the coordination workload, or need it. */
 export function checkCoordination(scenario: PartialScenario): Contradiction[] {

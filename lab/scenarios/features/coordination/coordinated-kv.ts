@@ -7,6 +7,7 @@ import {
   type StateMachineHooks,
   type TimedMeta,
 } from '../../../../src/node/base/state-machine.ts';
+import type { CoordinationSpec } from '../../../model/scenario/feature-specs.ts';
 import type { KvResult } from '../../../worlds/workload/history.ts';
 import {
   isForeignCommand,
@@ -14,7 +15,6 @@ import {
   type KvQuery,
   KvStateMachine,
 } from '../../../worlds/workload/kv.ts';
-import type { CoordinationSpec } from '../../scenario/feature-specs.ts';
 import { describeEntry, LOCKS, type Recorder, type Transition } from './records.ts';
 
 /** A command of a `Coordinator`, with the true time at which it was proposed. */

@@ -1,4 +1,4 @@
-import { duration, flag, integer, percentage, section, size } from '../../scenario/settings.ts';
+import { duration, flag, integer, percentage, section, size } from '../../../model/scenario/settings.ts';
 
 const settings = section({
   clients: integer(0, 100).default(2).describe('The number of participants that run in external clients.'),

@@ -1,13 +1,13 @@
 import type { CoordinationCluster } from '../../../../src/coordination/index.ts';
 import type { Clock } from '../../../../src/platform/clock.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { CoordinationSpec } from '../../../model/scenario/feature-specs.ts';
 import type { Checker } from '../../../worlds/checkers/checker.ts';
 import type { ExternalClient } from '../../../worlds/workload/external-clients.ts';
 import type { CheckedGroup, GroupDriver } from '../../../worlds/world/simulated/checked-group.ts';
 import { SimulatedClock } from '../../../worlds/world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../../worlds/world/simulated/engine/process.ts';
 import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
-import type { CoordinationSpec } from '../../scenario/feature-specs.ts';
 import { coordinationCheckers } from './checkers/coordination-checkers.ts';
 import { CoordinationHistory } from './checkers/coordination-history.ts';
 import { CoordinatedKv } from './coordinated-kv.ts';

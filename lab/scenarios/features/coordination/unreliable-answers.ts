@@ -1,7 +1,7 @@
 import { OutcomeUnknown } from '../../../../src/common/errors.ts';
 import type { CoordinationCluster } from '../../../../src/coordination/index.ts';
 import type { Random } from '../../../../src/platform/random.ts';
-import type { CoordinationSpec } from '../../scenario/feature-specs.ts';
+import type { CoordinationSpec } from '../../../model/scenario/feature-specs.ts';
 import type { PausableThread } from './pausable-thread.ts';
 
 /** Makes some successful commands end with an unknown outcome, and lets other answers be overtaken by later ones and by events. */

@@ -14,8 +14,8 @@ import {
   type TimedMeta,
 } from '../../../../src/node/base/state-machine.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
+import type { DefinitionSpec } from '../../../model/scenario/feature-specs.ts';
 import type { Checker } from '../../../worlds/checkers/checker.ts';
-import type { DefinitionSpec } from '../../scenario/feature-specs.ts';
 import {
   type LedgerOptions,
   ledgerOptions,

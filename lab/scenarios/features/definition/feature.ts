@@ -1,9 +1,9 @@
+import type { Contradiction, PartialScenario } from '../../../model/scenario/checks/partial-scenario.ts';
+import { duration, flag, integer, keyword, section } from '../../../model/scenario/settings.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import { firstGroup } from '../../../worlds/world/simulated/program.ts';
 import { hasStep, type ScenarioDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
-import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
-import { duration, flag, integer, keyword, section } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 import { withUpgrades } from '../upgrades/generate.ts';
 import { hasOperator, SimulatedLedger } from './simulated-ledger.ts';

@@ -1,8 +1,8 @@
 import { CommandFailed, CommandRefused } from '../../../../src/common/errors.ts';
 import type { CallTarget } from '../../../../src/definition/caller/call-target.ts';
 import type { Random } from '../../../../src/platform/random.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import { isExcused } from '../../../worlds/workload/excused-errors.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
 import type { LedgerChecker } from './checked-ledger.ts';
 import { type CommandName, defineLedger, ledgerOptions, type Transfer } from './ledger.ts';
 import { outcomeOf } from './plain-model.ts';

@@ -1,13 +1,13 @@
 import type { VersionRange } from '../../../../src/common/status/node-status.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { DefinitionSpec } from '../../../model/scenario/feature-specs.ts';
 import type { Checker, WorldObservation } from '../../../worlds/checkers/checker.ts';
 import { describeUnexcused } from '../../../worlds/workload/excused-errors.ts';
 import { type ExternalClient, hasExternalClients } from '../../../worlds/workload/external-clients.ts';
 import type { CheckedGroup, GroupDriver } from '../../../worlds/world/simulated/checked-group.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
-import type { DefinitionSpec } from '../../scenario/feature-specs.ts';
 import { besideKv, withLedger } from './beside-kv.ts';
 import { CheckedLedger, LedgerChecker } from './checked-ledger.ts';
 import { NewClients } from './deploys/new-clients.ts';

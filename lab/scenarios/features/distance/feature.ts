@@ -1,12 +1,12 @@
 import { z } from 'zod';
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import { idsUpTo } from '../../../model/scenario/checks/membership-checks.ts';
+import { replicaIds } from '../../../model/scenario/settings.ts';
 import type { RangeUs, SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import { rangeUs } from '../../../worlds/world/simulated/machine.ts';
 import type { ScenarioDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
-import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
-import { replicaIds } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 
 const regions = z

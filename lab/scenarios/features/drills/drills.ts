@@ -1,6 +1,7 @@
 import { messageOf } from '../../../../src/platform/thrown-value.ts';
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
 import { RecoveryRefused } from '../../../../src/storage/errors.ts';
+import type { Drill } from '../../../model/scenario/feature-specs.ts';
 import { CoreInvariants } from '../../../worlds/checkers/raft/core-invariants.ts';
 import { ElectionSafety } from '../../../worlds/checkers/raft/election-safety.ts';
 import { ReplicaEquality } from '../../../worlds/checkers/raft/replica-equality.ts';
@@ -13,7 +14,6 @@ import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts'
 import type { DiskCopy } from '../../../worlds/world/simulated/hardware.ts';
 import { DIRECTORY } from '../../../worlds/world/simulated/machine.ts';
 import { firstGroup } from '../../../worlds/world/simulated/program.ts';
-import type { Drill } from '../../scenario/feature-specs.ts';
 import { checkSuccession, closeHolder, type DrillHolder } from '../coordination/drill-holder.ts';
 import { SimulatedCoordination } from '../coordination/simulated-coordination.ts';
 import { expectClusterChanged, useFormerCluster, useNewCluster } from './new-cluster-calls.ts';

@@ -1,8 +1,8 @@
 import { inspectDirectory } from '../../../../src/storage/offline/inspection.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { KvCluster } from '../../../worlds/world/simulated/checked-group.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import { DIRECTORY } from '../../../worlds/world/simulated/machine.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
 import { OfflineOperator } from './offline-operator.ts';
 
 /**

@@ -1,6 +1,6 @@
+import { hasFault } from '../../../model/scenario/fault-traits.ts';
 import { hostsAtRest } from '../../../worlds/checkers/liveness/hosts-at-rest.ts';
 import { hasStep } from '../../generators/document.ts';
-import { hasFault } from '../../scenario/fault-traits.ts';
 import type { Feature } from '../contract.ts';
 import { Drills } from './drills.ts';
 import { findUnerased } from './erased.ts';

@@ -6,10 +6,10 @@ import { RecoveryRefused } from '../../../../src/storage/errors.ts';
 import type { NewMember } from '../../../../src/storage/offline/new-members.ts';
 import { recoverPrepared } from '../../../../src/storage/offline/recover-cluster.ts';
 import { restorePrepared } from '../../../../src/storage/offline/restore-backup.ts';
+import type { ClusterSpec } from '../../../model/scenario/scenario.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { DiskCopy } from '../../../worlds/world/simulated/hardware.ts';
 import { DIRECTORY } from '../../../worlds/world/simulated/machine.ts';
-import type { ClusterSpec } from '../../scenario/scenario.ts';
 import type { Salvaged } from './verify-directory.ts';
 import { combine, diskWithFile, folderOf, hasFiles, runTool, type Tool } from './workbench.ts';
 

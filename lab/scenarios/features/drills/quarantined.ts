@@ -5,6 +5,8 @@ import type { StoragePlatform } from '../../../../src/storage/disk/storage-platf
 import { entriesIn } from '../../../../src/storage/offline/found-entries.ts';
 import { type GroupInspection, inspectDirectory } from '../../../../src/storage/offline/inspection.ts';
 import { withStoppedDirectory } from '../../../../src/storage/offline/stopped-directory.ts';
+import { hasFault, isRedundant } from '../../../model/scenario/fault-traits.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { WorldObservation } from '../../../worlds/checkers/checker.ts';
 import { isQuarantined } from '../../../worlds/checkers/liveness/log-files.ts';
 import { ShadowStates } from '../../../worlds/checkers/shadow-state.ts';
@@ -12,8 +14,6 @@ import type { KvCluster } from '../../../worlds/world/simulated/checked-group.ts
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import { DIRECTORY } from '../../../worlds/world/simulated/machine.ts';
 import { firstGroup } from '../../../worlds/world/simulated/program.ts';
-import { hasFault, isRedundant } from '../../scenario/fault-traits.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
 import { OfflineOperator } from './offline-operator.ts';
 
 /** Whether a replica of the first group may quarantine its storage, and then keeps that copy until the run ends. */

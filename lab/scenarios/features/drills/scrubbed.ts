@@ -1,9 +1,9 @@
+import { isRedundant } from '../../../model/scenario/fault-traits.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { KvCluster } from '../../../worlds/world/simulated/checked-group.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import { DIRECTORY } from '../../../worlds/world/simulated/machine.ts';
 import { firstGroup } from '../../../worlds/world/simulated/program.ts';
-import { isRedundant } from '../../scenario/fault-traits.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
 import { OfflineOperator } from './offline-operator.ts';
 import { whyUnreadable } from './verify-directory.ts';
 

@@ -1,5 +1,12 @@
-import type { Fault } from '../../scenario/scenario.ts';
-import { expecting, flag, keyword, otherGroupName, section, selector } from '../../scenario/settings.ts';
+import type { Fault } from '../../../model/scenario/scenario.ts';
+import {
+  expecting,
+  flag,
+  keyword,
+  otherGroupName,
+  section,
+  selector,
+} from '../../../model/scenario/settings.ts';
 
 /** The schema of a recovery drill. */
 export const drill = section({

@@ -1,7 +1,7 @@
+import type { FailoverSpec } from '../../../model/scenario/feature-specs.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
+import { percentage, section } from '../../../model/scenario/settings.ts';
 import { BY_TIMEOUT } from '../../generators/document.ts';
-import type { FailoverSpec } from '../../scenario/feature-specs.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
-import { percentage, section } from '../../scenario/settings.ts';
 
 export const failover = section({
   'crashes-reported': percentage()

@@ -1,15 +1,15 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { RaftOptions } from '../../../../src/raft/options.ts';
 import type { LocalEndpoint, Transport } from '../../../../src/transport/contract.ts';
+import type { FailoverSpec } from '../../../model/scenario/feature-specs.ts';
+import { baselineOf } from '../../../model/scenario/link-settings.ts';
+import type { NetworkSpec, Scenario } from '../../../model/scenario/scenario.ts';
 import type { Link } from '../../../worlds/faults/world.ts';
 import type { StartingProcess } from '../../../worlds/world/simulated/cluster-extension.ts';
 import type { SimulatedProcess } from '../../../worlds/world/simulated/engine/process.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { Extension } from '../../../worlds/world/simulated/extension.ts';
 import type { SimulatedNetwork } from '../../../worlds/world/simulated/network/network.ts';
-import type { FailoverSpec } from '../../scenario/feature-specs.ts';
-import { baselineOf } from '../../scenario/link-settings.ts';
-import type { NetworkSpec, Scenario } from '../../scenario/scenario.ts';
 import { defaultFailover } from './settings.ts';
 
 interface OpenEndpoint {

@@ -1,4 +1,4 @@
-import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
+import type { Contradiction, PartialScenario } from '../../../model/scenario/checks/partial-scenario.ts';
 
 /**
  * Rejects settings, such as spares and membership changes, that a scenario with several Raft groups does not

@@ -1,8 +1,8 @@
+import type { GroupAction } from '../../../model/scenario/feature-specs.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { ScenarioDocument, Settings, StepDocument } from '../../generators/document.ts';
 import { type Family, pick } from '../../generators/families.ts';
 import { generateStep } from '../../generators/generate-steps.ts';
-import type { GroupAction } from '../../scenario/feature-specs.ts';
 
 /** The share of scenarios without membership changes, in thousandths, that run several groups per process. */
 const HOSTED_PER_MILLE = 200;

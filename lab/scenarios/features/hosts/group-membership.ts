@@ -1,5 +1,6 @@
 import { MembershipRefused, Removed } from '../../../../src/common/errors.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { Violation } from '../../../worlds/checkers/checker.ts';
 import { effective, type FaultHandle, skipped } from '../../../worlds/faults/active-fault.ts';
 import { MIN_VOTERS } from '../../../worlds/faults/legal-change.ts';
@@ -8,7 +9,6 @@ import { Cluster } from '../../../worlds/world/cluster.ts';
 import { requestMembershipChange } from '../../../worlds/world/membership/admin-calls.ts';
 import { Operator } from '../../../worlds/world/membership/operator.ts';
 import type { Simulation } from '../../../worlds/world/simulated/engine/simulation.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
 import type { HostedGroup } from './hosted-group.ts';
 
 export interface GroupMembershipOptions<Command, Result, Query, Answer> {

@@ -1,7 +1,7 @@
 import type { GroupId } from '../../../../src/raft/identity.ts';
-import { isBaselineCalm } from '../../scenario/fault-traits.ts';
-import { baselinesOf } from '../../scenario/link-settings.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
+import { isBaselineCalm } from '../../../model/scenario/fault-traits.ts';
+import { baselinesOf } from '../../../model/scenario/link-settings.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 
 /**
  * The mean interval between the operations of a lightly loaded Raft group, in election timeouts. It is longer

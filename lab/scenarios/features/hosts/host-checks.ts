@@ -1,4 +1,6 @@
 import type { GroupId } from '../../../../src/raft/identity.ts';
+import { hasFault, isBaselineCalm } from '../../../model/scenario/fault-traits.ts';
+import { baselinesOf } from '../../../model/scenario/link-settings.ts';
 import type { Checker } from '../../../worlds/checkers/checker.ts';
 import { restWithinMs } from '../../../worlds/checkers/liveness/cluster-at-rest.ts';
 import {
@@ -13,8 +15,6 @@ import { usesClientProtocol } from '../../../worlds/workload/external-clients.ts
 import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import { BACKOFF_MS_MAX } from '../../../worlds/world/simulated/network/stream.ts';
 import { firstGroup } from '../../../worlds/world/simulated/program.ts';
-import { hasFault, isBaselineCalm } from '../../scenario/fault-traits.ts';
-import { baselinesOf } from '../../scenario/link-settings.ts';
 import { FreshReplica } from './fresh-replica.ts';
 import { delaysMessagesLong, groupName, messageDelayMaxMs, undisturbedForMs } from './group-scenario.ts';
 import { GroupsIsolated } from './groups-isolated.ts';

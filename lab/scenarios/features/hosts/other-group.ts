@@ -1,5 +1,7 @@
 import type { Observation } from '../../../../src/node/base/observation.ts';
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
+import type { GroupAction } from '../../../model/scenario/feature-specs.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import { endsProcess, type Violation, type WorldObservation } from '../../../worlds/checkers/checker.ts';
 import {
   effective,
@@ -16,8 +18,6 @@ import type { CheckedGroup } from '../../../worlds/world/simulated/checked-group
 import type { AdditionalGroup, SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import type { GroupFaults } from '../../../worlds/world/simulated/group-faults.ts';
 import type { Driver } from '../../../worlds/world/stage.ts';
-import type { GroupAction } from '../../scenario/feature-specs.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
 import { GroupMembership } from './group-membership.ts';
 import { messageDelayMaxMs } from './group-scenario.ts';
 import { HostedGroup } from './hosted-group.ts';

@@ -1,6 +1,6 @@
-import type { GroupAction } from '../../scenario/feature-specs.ts';
-import type { Fault } from '../../scenario/scenario.ts';
-import { expecting, keyword, otherGroupName, section, selector } from '../../scenario/settings.ts';
+import type { GroupAction } from '../../../model/scenario/feature-specs.ts';
+import type { Fault } from '../../../model/scenario/scenario.ts';
+import { expecting, keyword, otherGroupName, section, selector } from '../../../model/scenario/settings.ts';
 
 const actions = [
   'close',

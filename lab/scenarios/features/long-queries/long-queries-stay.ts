@@ -1,5 +1,6 @@
 import { hooks, type StateMachine } from '../../../../src/node/base/state-machine.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import {
   type Checker,
   endsProcess,
@@ -9,7 +10,6 @@ import {
 import type { ExternalClient } from '../../../worlds/workload/external-clients.ts';
 import type { KvResult } from '../../../worlds/workload/history.ts';
 import type { KvCommand, KvQuery } from '../../../worlds/workload/kv.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
 
 type KvMachine = StateMachine<KvCommand, KvResult, KvQuery, KvResult>;
 type Numbered = KvQuery & { readonly call?: number };

@@ -1,10 +1,10 @@
 import { z } from 'zod';
+import { idsUpTo } from '../../../model/scenario/checks/membership-checks.ts';
+import type { MemberSpec } from '../../../model/scenario/feature-specs.ts';
+import { durationRange, integer, section } from '../../../model/scenario/settings.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { ScenarioDocument, Settings } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
-import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
-import type { MemberSpec } from '../../scenario/feature-specs.ts';
-import { durationRange, integer, section } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 
 const UNEQUAL_PER_MILLE = 250;

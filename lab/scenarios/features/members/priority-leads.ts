@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import { hasFault } from '../../../model/scenario/fault-traits.ts';
+import { priorityOfMember } from '../../../model/scenario/member-settings.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
-import { hasFault } from '../../scenario/fault-traits.ts';
-import { priorityOfMember } from '../../scenario/member-settings.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
 import type { Feature } from '../contract.ts';
 
 const CHECKER = 'priority-leads';

@@ -1,10 +1,10 @@
 // The faults and settings that `OwnHosts` tolerate.
 
+import type { Contradiction, PartialScenario } from '../../../model/scenario/checks/partial-scenario.ts';
+import type { Fault } from '../../../model/scenario/scenario.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { Settings, StepDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
-import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
-import type { Fault } from '../../scenario/scenario.ts';
 
 const EXCLUDED_SETTINGS = [
   ['cluster', 'groups'],

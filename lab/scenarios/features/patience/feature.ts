@@ -1,7 +1,7 @@
+import { duration, section } from '../../../model/scenario/settings.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { ScenarioDocument } from '../../generators/document.ts';
 import { electionTimeoutMsOf } from '../../generators/generate-lasting.ts';
-import { duration, section } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 import { PatientCallers } from './patient-callers.ts';
 import { answersWithinMs, timeoutsChecker } from './timeout-causes.ts';

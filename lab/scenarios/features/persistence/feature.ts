@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import { hasFault } from '../../../model/scenario/fault-traits.ts';
 import type { CheckedGroup, GroupDriver, KvCluster } from '../../../worlds/world/simulated/checked-group.ts';
-import { hasFault } from '../../scenario/fault-traits.ts';
 import type { Feature } from '../contract.ts';
 import { withPersistence } from './generate.ts';
 import { LastCopy } from './last-copy.ts';

@@ -1,5 +1,5 @@
-import type { PersistenceSpec } from '../../scenario/feature-specs.ts';
-import { durationRange, percentage, section, size } from '../../scenario/settings.ts';
+import type { PersistenceSpec } from '../../../model/scenario/feature-specs.ts';
+import { durationRange, percentage, section, size } from '../../../model/scenario/settings.ts';
 
 /** The schema of `cluster.persistence`. */
 export const persistence = section({

@@ -1,5 +1,6 @@
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
+import type { PersistenceSpec } from '../../../model/scenario/feature-specs.ts';
 import { healAll } from '../../../worlds/faults/active-fault.ts';
 import type { KvStateMachine } from '../../../worlds/workload/kv.ts';
 import { levelError, SimulatedDatabase } from '../../../worlds/world/simulated/database/database.ts';
@@ -7,7 +8,6 @@ import { NAME, SimulatedDevice, SYNC } from '../../../worlds/world/simulated/dis
 import type { SimulatedProcess } from '../../../worlds/world/simulated/engine/process.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { Simulation } from '../../../worlds/world/simulated/engine/simulation.ts';
-import type { PersistenceSpec } from '../../scenario/feature-specs.ts';
 import { VersionedKv } from '../upgrades/versioned-kv.ts';
 import type { StateCopies } from './last-copy.ts';
 import { LevelKv } from './level-kv.ts';

@@ -1,6 +1,6 @@
-import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
-import type { Fault } from '../../scenario/scenario.ts';
-import { integer, section } from '../../scenario/settings.ts';
+import type { Contradiction, PartialScenario } from '../../../model/scenario/checks/partial-scenario.ts';
+import type { Fault } from '../../../model/scenario/scenario.ts';
+import { integer, section } from '../../../model/scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 import { generatePlacement } from './generate.ts';
 import { PlacedHosts } from './placed-hosts.ts';

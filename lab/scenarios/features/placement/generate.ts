@@ -1,8 +1,8 @@
+import { idsUpTo } from '../../../model/scenario/checks/membership-checks.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { ScenarioDocument, Settings, StepDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import { generateLoss } from '../../generators/generate-loss.ts';
-import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 
 const DURATION_S = 8;
 

@@ -1,5 +1,6 @@
 import { type Admin, connectAdmin, type PlacementOptions } from '../../../../src/client/index.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { PlacementSpec } from '../../../model/scenario/feature-specs.ts';
 import type { Link } from '../../../worlds/faults/world.ts';
 import type { Bursts } from '../../../worlds/workload/bursts.ts';
 import { isExcused } from '../../../worlds/workload/excused-errors.ts';
@@ -9,7 +10,6 @@ import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/ran
 import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import { simulatedDial } from '../../../worlds/world/simulated/network/dial.ts';
 import { pick } from '../../generators/families.ts';
-import type { PlacementSpec } from '../../scenario/feature-specs.ts';
 import type { PlacementChecker } from './placement-checker.ts';
 
 const OWN_ERRORS = [

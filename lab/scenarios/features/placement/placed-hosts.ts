@@ -4,12 +4,12 @@ import type { Observation } from '../../../../src/node/base/observation.ts';
 import { messageOf } from '../../../../src/platform/thrown-value.ts';
 import type { GroupId, MemberId, NodeId } from '../../../../src/raft/identity.ts';
 import { isVoter } from '../../../../src/raft/membership/configuration.ts';
+import { hasFault } from '../../../model/scenario/fault-traits.ts';
+import type { PlacementSpec } from '../../../model/scenario/feature-specs.ts';
 import type { CheckedGroup, GroupDriver } from '../../../worlds/world/simulated/checked-group.ts';
 import type { StartingProcess } from '../../../worlds/world/simulated/cluster-extension.ts';
 import type { Extension, SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import { firstGroup } from '../../../worlds/world/simulated/program.ts';
-import { hasFault } from '../../scenario/fault-traits.ts';
-import type { PlacementSpec } from '../../scenario/feature-specs.ts';
 import { Operators } from './operators.ts';
 import { PlacementChecker } from './placement-checker.ts';
 

@@ -1,5 +1,5 @@
+import type { Contradiction, PartialScenario } from '../../../model/scenario/checks/partial-scenario.ts';
 import { refusalsChecker, refusalsProperty } from '../../../worlds/checkers/liveness/refusal-causes.ts';
-import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
 import type { Feature } from '../contract.ts';
 import { withLastingFaults } from './generate.ts';
 import { withLastingLinks } from './generate-links.ts';

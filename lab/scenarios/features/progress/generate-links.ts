@@ -1,10 +1,10 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import { idsUpTo } from '../../../model/scenario/checks/membership-checks.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { ScenarioDocument, Settings } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import { restrictToFaultModel } from '../../generators/fault-model.ts';
 import { electionTimeoutMsOf, lastingFault, withLastingFault } from '../../generators/generate-lasting.ts';
-import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import { canHaveLastingFaults } from './generate.ts';
 
 /** The share, in thousandths, of the scenarios that could have faults that stay, but have none yet. */

@@ -1,6 +1,7 @@
 import { messageOf } from '../../../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { isQuorum } from '../../../../src/raft/membership/quorum.ts';
+import { priorityOfMember, specOfMember } from '../../../model/scenario/member-settings.ts';
 import { EveryCallServed } from '../../../worlds/checkers/liveness/every-call.ts';
 import { isQuorumEnough, serviceChecker } from '../../../worlds/checkers/liveness/service-obligations.ts';
 import { SteadyMajority } from '../../../worlds/world/availability/steady-majority.ts';
@@ -8,7 +9,6 @@ import type { Leadership } from '../../../worlds/world/group-view.ts';
 import type { CheckedGroup, MajorityHooks, OwedCall } from '../../../worlds/world/simulated/checked-group.ts';
 import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import type { ObservedReplicas } from '../../../worlds/world/stage.ts';
-import { priorityOfMember, specOfMember } from '../../scenario/member-settings.ts';
 
 /** A violation of this expectation is reported as one of `serviceChecker`. */
 export const majorityServes = 'majority-serves-within';

@@ -1,7 +1,7 @@
+import { expecting, flag, integer, section, size } from '../../../model/scenario/settings.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { ScenarioDocument, StepDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
-import { expecting, flag, integer, section, size } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 import { conflictsOfOwnHosts, generateFaults } from '../own-hosts/faults.ts';
 import { SimulatedQueues } from './simulated-queues.ts';

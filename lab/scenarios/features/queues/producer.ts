@@ -1,8 +1,8 @@
 import type { CallTarget } from '../../../../src/definition/caller/call-target.ts';
+import type { QueuesSpec } from '../../../model/scenario/feature-specs.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import { pick } from '../../generators/families.ts';
-import type { QueuesSpec } from '../../scenario/feature-specs.ts';
 import type { Job } from './depot.ts';
 import type { Shared } from './holder-program.ts';
 import { TASK_GROUPS } from './worker-processes.ts';

@@ -4,13 +4,13 @@ import type { TaskRow } from '../../../../src/definition/declaration/task-row.ts
 import { type DefinedHooks, definedHooksOf } from '../../../../src/definition/replica/plugin/internals.ts';
 import { hooks } from '../../../../src/node/base/state-machine.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { QueuesSpec } from '../../../model/scenario/feature-specs.ts';
 import type { GroupDriver } from '../../../worlds/world/simulated/checked-group.ts';
 import type { StartingProcess } from '../../../worlds/world/simulated/cluster-extension.ts';
 import { heapWithLimit } from '../../../worlds/world/simulated/engine/heap.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { Extension, SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import { pick } from '../../generators/families.ts';
-import type { QueuesSpec } from '../../scenario/feature-specs.ts';
 import { type OwnHostOptions, OwnHosts, runToEnd } from '../own-hosts/own-hosts.ts';
 import { defineDepot, depotWithoutQueue } from './depot.ts';
 import type { Shared } from './holder-program.ts';

@@ -1,9 +1,9 @@
 import type { ResultSet, SqlClient, SqlTransaction } from '../../../../src/sqlite/index.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { Bursts } from '../../../worlds/workload/bursts.ts';
 import { isExcused } from '../../../worlds/workload/excused-errors.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import { pick } from '../../generators/families.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
 import { type BankCall, type FinalState, moved, type Transfer } from './sql-serializable.ts';
 
 const STATE = 'SELECT (SELECT count(*) FROM transfers), balance FROM accounts ORDER BY id';

@@ -1,7 +1,7 @@
-import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
-import type { Contradiction, PartialScenario } from '../../scenario/checks/partial-scenario.ts';
-import type { Fault } from '../../scenario/scenario.ts';
-import { groupsIn } from '../../scenario/values/selectors.ts';
+import { idsUpTo } from '../../../model/scenario/checks/membership-checks.ts';
+import type { Contradiction, PartialScenario } from '../../../model/scenario/checks/partial-scenario.ts';
+import type { Fault } from '../../../model/scenario/scenario.ts';
+import { groupsIn } from '../../../model/scenario/values/selectors.ts';
 import { steps } from './settings.ts';
 
 type Paths = Contradiction['path'][];

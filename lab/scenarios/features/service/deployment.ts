@@ -2,6 +2,7 @@ import type { Observation } from '../../../../src/node/base/observation.ts';
 import { messageOf } from '../../../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../../../src/service/options.ts';
+import type { ServiceRelease } from '../../../model/scenario/feature-specs.ts';
 import type { SimulatedProcess } from '../../../worlds/world/simulated/engine/process.ts';
 import {
   type Boot,
@@ -11,7 +12,6 @@ import {
 import type { ServiceMachine } from '../../../worlds/world/simulated/service/service-process.ts';
 import { SqlFiles } from '../../../worlds/world/simulated/service/sql-files.ts';
 import type { Wiring } from '../../../worlds/world/simulated/wiring.ts';
-import type { ServiceRelease } from '../../scenario/feature-specs.ts';
 import { SimulatedFailover } from '../failover/simulated-failover.ts';
 import type { ServiceRun } from './parts/contract.ts';
 

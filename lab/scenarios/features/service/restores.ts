@@ -2,6 +2,7 @@ import { messageOf } from '../../../../src/platform/thrown-value.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { Service } from '../../../../src/service/service.ts';
+import { hasFault } from '../../../model/scenario/fault-traits.ts';
 import { effective, type FaultHandle, skipped } from '../../../worlds/faults/active-fault.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
@@ -18,7 +19,6 @@ import {
 } from '../../../worlds/world/simulated/service/service-process.ts';
 import { SqlFiles } from '../../../worlds/world/simulated/service/sql-files.ts';
 import { pick } from '../../generators/families.ts';
-import { hasFault } from '../../scenario/fault-traits.ts';
 import { folderOf, runTool } from '../drills/workbench.ts';
 import { LOSS_HANDLED_WITHIN_MS } from './data-losses.ts';
 import { markLockUse } from './grants.ts';

@@ -1,5 +1,5 @@
 import { listOf, stepsInFolder } from '../../../../src/sqlite/migrations/steps/folder.ts';
-import type { ServiceRelease } from '../../scenario/feature-specs.ts';
+import type { ServiceRelease } from '../../../model/scenario/feature-specs.ts';
 
 export const BALANCES: readonly number[] = [50, 50, 50];
 

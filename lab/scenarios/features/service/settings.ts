@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import type { Fault } from '../../scenario/scenario.ts';
-import { flag, integer, keyword, replicaIds, section, selector } from '../../scenario/settings.ts';
+import type { Fault } from '../../../model/scenario/scenario.ts';
+import { flag, integer, keyword, replicaIds, section, selector } from '../../../model/scenario/settings.ts';
 import { serviceParts } from './parts/list.ts';
 import { mistakes } from './schema.ts';
 

@@ -1,6 +1,6 @@
 import type { Service } from '../../../../src/service/service.ts';
+import type { ServiceSpec } from '../../../model/scenario/feature-specs.ts';
 import type { ServiceInstance } from '../../../worlds/world/simulated/service/instance.ts';
-import type { ServiceSpec } from '../../scenario/feature-specs.ts';
 
 export type ValidCall = (service: Service) => Promise<unknown>;
 type NamedCall = readonly [name: string, call: ValidCall];

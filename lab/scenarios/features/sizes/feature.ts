@@ -1,11 +1,11 @@
 import type { Sizes } from '../../../../src/platform/sizes.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
+import { keyword } from '../../../model/scenario/settings.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { Simulation } from '../../../worlds/world/simulated/engine/simulation.ts';
 import { productionSizes } from '../../../worlds/world/simulated/engine/sizes.ts';
 import type { ScenarioDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
-import { keyword } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 
 const TINY_PER_MILLE = 350;

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { integer } from '../../scenario/settings.ts';
+import { integer } from '../../../model/scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 
 /** `cluster.slices`: makes the replicas' long work yield, which it never does otherwise in virtual time. */

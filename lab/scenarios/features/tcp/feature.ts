@@ -1,4 +1,4 @@
-import type { Scenario } from '../../scenario/scenario.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { Feature } from '../contract.ts';
 import { findExcessConnections } from './connection-bounds.ts';
 import { Firewall, IDLE_MS_MIN } from './firewall.ts';

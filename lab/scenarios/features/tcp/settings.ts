@@ -1,5 +1,12 @@
-import type { TcpSpec } from '../../scenario/feature-specs.ts';
-import { duration, durationRange, integer, percentage, section, size } from '../../scenario/settings.ts';
+import type { TcpSpec } from '../../../model/scenario/feature-specs.ts';
+import {
+  duration,
+  durationRange,
+  integer,
+  percentage,
+  section,
+  size,
+} from '../../../model/scenario/settings.ts';
 
 export const tcp = section({
   buffer: size('256B')

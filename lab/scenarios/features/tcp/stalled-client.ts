@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import { machineOfClient } from '../../../worlds/workload/external-clients.ts';
 import { externalClient } from '../../../worlds/world/external-client.ts';
-import type { Scenario } from '../../scenario/scenario.ts';
 import { type TcpNetwork, tcpAddress } from './tcp-network.ts';
 
 export function startStalledClients(tcp: TcpNetwork, scenario: Scenario, machines: readonly NodeId[]): void {

@@ -1,4 +1,4 @@
-import { duration, integer, section, size } from '../../scenario/settings.ts';
+import { duration, integer, section, size } from '../../../model/scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 import { conflictsOfOwnHosts } from '../own-hosts/faults.ts';
 import { generateTenants } from './generate.ts';

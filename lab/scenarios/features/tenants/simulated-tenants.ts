@@ -1,6 +1,7 @@
 import { BASE_BYTES } from '../../../../src/common/memory-factors.ts';
 import { codeOf, messageOf } from '../../../../src/platform/thrown-value.ts';
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
+import type { TenantsSpec } from '../../../model/scenario/feature-specs.ts';
 import type { Checker } from '../../../worlds/checkers/checker.ts';
 import { isExcused } from '../../../worlds/workload/excused-errors.ts';
 import type { GroupDriver } from '../../../worlds/world/simulated/checked-group.ts';
@@ -8,7 +9,6 @@ import type { StartingProcess } from '../../../worlds/world/simulated/cluster-ex
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { Extension, SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import { pick } from '../../generators/families.ts';
-import type { TenantsSpec } from '../../scenario/feature-specs.ts';
 import { type HostedNode, runToEnd } from '../own-hosts/own-hosts.ts';
 import { SlotChecker } from './slot-checker.ts';
 import { defineTenant, LAST_VERSION, ROW_BYTES } from './tenant.ts';

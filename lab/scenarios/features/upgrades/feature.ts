@@ -1,6 +1,6 @@
+import { hasFault } from '../../../model/scenario/fault-traits.ts';
 import { atIsolation, atTrials } from '../../generators/aims.ts';
 import { hasStep } from '../../generators/document.ts';
-import { hasFault } from '../../scenario/fault-traits.ts';
 import type { Feature } from '../contract.ts';
 import { withConsistency, withUpgrades } from './generate.ts';
 import { withStamps, withTimers } from './generate-trials.ts';

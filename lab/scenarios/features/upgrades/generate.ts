@@ -1,3 +1,4 @@
+import { idsUpTo } from '../../../model/scenario/checks/membership-checks.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import {
   hasStep,
@@ -6,7 +7,6 @@ import {
   type StepDocument,
 } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
-import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import { withHooks, withTrials } from './generate-trials.ts';
 
 /** The shares of scenarios, in thousandths, with a rolling deploy and with consistency steps. */

@@ -1,5 +1,5 @@
-import type { HooksSpec, MigrationSpec } from '../../scenario/feature-specs.ts';
-import type { Fault } from '../../scenario/scenario.ts';
+import type { HooksSpec, MigrationSpec } from '../../../model/scenario/feature-specs.ts';
+import type { Fault } from '../../../model/scenario/scenario.ts';
 import {
   durationRange,
   expecting,
@@ -9,7 +9,7 @@ import {
   percentage,
   section,
   selector,
-} from '../../scenario/settings.ts';
+} from '../../../model/scenario/settings.ts';
 
 const VERSION_MAX = 100;
 

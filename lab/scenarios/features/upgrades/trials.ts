@@ -1,10 +1,10 @@
 import type { Migration } from '../../../../src/node/base/state-machine.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { MigrationSpec } from '../../../model/scenario/feature-specs.ts';
 import { TrialWaits } from '../../../worlds/checkers/liveness/trial-waits.ts';
 import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import { rangeUs } from '../../../worlds/world/simulated/machine.ts';
 import type { ApplyingProcess } from '../../../worlds/world/simulated/state-machine-faults.ts';
-import type { MigrationSpec } from '../../scenario/feature-specs.ts';
 import { MigrationTrials } from './checkers/migration-trials.ts';
 import type { TriedMigration } from './versioned-kv.ts';
 

@@ -1,11 +1,11 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { FeatureFault } from '../../../model/scenario/fault-traits.ts';
+import { hasFault } from '../../../model/scenario/fault-traits.ts';
 import type { WorldObservation } from '../../../worlds/checkers/checker.ts';
 import { effective, type FaultHandle, skipped, type Targets } from '../../../worlds/faults/active-fault.ts';
 import type { CheckedGroup, GroupDriver } from '../../../worlds/world/simulated/checked-group.ts';
 import type { Extension, SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import { firstGroup } from '../../../worlds/world/simulated/program.ts';
-import type { FeatureFault } from '../../scenario/fault-traits.ts';
-import { hasFault } from '../../scenario/fault-traits.ts';
 import { RefusedTimers } from './checkers/refused-timers.ts';
 import { Stamps } from './checkers/stamps.ts';
 import { Divergence } from './divergence.ts';

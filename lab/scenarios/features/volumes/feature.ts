@@ -1,9 +1,9 @@
+import { hasFault, isRedundant } from '../../../model/scenario/fault-traits.ts';
+import type { Fault } from '../../../model/scenario/scenario.ts';
+import { flag, section, selector } from '../../../model/scenario/settings.ts';
 import { hasStep, type StepDocument } from '../../generators/document.ts';
 import { pick } from '../../generators/families.ts';
 import { generateForgottenBoot, generateOldVolume } from '../../generators/generate-loss.ts';
-import { hasFault, isRedundant } from '../../scenario/fault-traits.ts';
-import type { Fault } from '../../scenario/scenario.ts';
-import { flag, section, selector } from '../../scenario/settings.ts';
 import type { Feature } from '../contract.ts';
 import { OldVolumes } from './old-volumes.ts';
 

@@ -1,11 +1,11 @@
 import { Retired } from '../../../../src/common/errors.ts';
 import type { NodeStatus } from '../../../../src/common/status/node-status.ts';
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
+import type { FeatureFault } from '../../../model/scenario/fault-traits.ts';
 import type { WorldObservation } from '../../../worlds/checkers/checker.ts';
 import { type FaultHandle, healAll, type Targets } from '../../../worlds/faults/active-fault.ts';
 import type { CheckedGroup, GroupDriver } from '../../../worlds/world/simulated/checked-group.ts';
 import type { Extension, SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
-import type { FeatureFault } from '../../scenario/fault-traits.ts';
 
 const POLL_US = 50_000;
 const POLLS_MAX = 200;

@@ -1,7 +1,7 @@
 import { STATUS_CODES } from 'node:http';
 import { onAbort } from '../../../../src/platform/on-abort.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
-import type { RequestCourse } from '../../../scenarios/scenario/feature-specs.ts';
+import type { RequestCourse } from '../../../model/scenario/feature-specs.ts';
 import type { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';
 import type { FetchArguments, FetchRoute } from '../../sandbox/application/fetch.ts';
 import type { ApplicationContext } from '../application.ts';

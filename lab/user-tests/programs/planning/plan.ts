@@ -1,4 +1,4 @@
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { RequestVariant } from '../../search/request-faults.ts';
 import type { FaultName } from '../../search/vocabulary.ts';
 

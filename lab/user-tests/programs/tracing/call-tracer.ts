@@ -2,7 +2,7 @@ import { OutcomeUnknown } from '../../../../src/common/errors.ts';
 import type { Schedule } from '../../../../src/coordination/jobs/schedule.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
-import type { RequestCourse } from '../../../scenarios/scenario/feature-specs.ts';
+import type { RequestCourse } from '../../../model/scenario/feature-specs.ts';
 import type { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';
 import { callbackContext } from '../../sandbox/application/thread-environment.ts';
 import { type Call, failureOf, type Invocation, outcomeOf, placeOf } from '../calls.ts';

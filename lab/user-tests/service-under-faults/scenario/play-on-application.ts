@@ -1,7 +1,7 @@
 import { uptime } from 'node:process';
 import { formatCounted } from '../../../../src/tooling/quantities.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { RecordedRun } from '../../../reports/report/page/page.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
 import { originOf, type RunResult } from '../../../worlds/world/results/run-result.ts';
 import type { PlayOptions } from '../../../worlds/world/scenario-run.ts';
 import {

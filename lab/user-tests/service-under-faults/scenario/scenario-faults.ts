@@ -1,6 +1,6 @@
-import { whyEndsByItself } from '../../../scenarios/scenario/fault-traits.ts';
-import { baselineOf } from '../../../scenarios/scenario/link-settings.ts';
-import type { Scenario, TimelineStep } from '../../../scenarios/scenario/scenario.ts';
+import { whyEndsByItself } from '../../../model/scenario/fault-traits.ts';
+import { baselineOf } from '../../../model/scenario/link-settings.ts';
+import type { Scenario, TimelineStep } from '../../../model/scenario/scenario.ts';
 import type { Injection } from '../../../worlds/world/results/run-result.ts';
 import { MAIN_GROUP, SubjectRun } from '../../../worlds/world/subjects/subject-run.ts';
 import type { Observer, RunContext } from '../../programs/run-context.ts';

@@ -1,6 +1,6 @@
 import { InvalidOptions } from '../../../../src/common/errors.ts';
-import type { Fault, Scenario, TimelineStep } from '../../../scenarios/scenario/scenario.ts';
-import { selectsWorkers } from '../../../scenarios/scenario/values/selectors.ts';
+import type { Fault, Scenario, TimelineStep } from '../../../model/scenario/scenario.ts';
+import { selectsWorkers } from '../../../model/scenario/values/selectors.ts';
 import { findUnsupported } from '../../../worlds/world/subjects/limits.ts';
 import { JOB_LEAD_MS, type RunPlan, type Window } from '../../programs/planning/plan.ts';
 import type { AnyOptions, ServiceFaultKind } from '../options.ts';

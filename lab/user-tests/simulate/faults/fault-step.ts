@@ -1,5 +1,5 @@
 // The type of a timeline's step as a scenario file spells it. The scenario's parser checks the values.
-import type { RotPlaces, RotTarget, triggers } from '../../../scenarios/scenario/scenario.ts';
+import type { RotPlaces, RotTarget, triggers } from '../../../model/scenario/scenario.ts';
 
 /** A step of a scenario's timeline: one fault, and optionally its timing. See docs/reference/scenarios.md. */
 export type FaultStep = Timing & OneOf<Faults>;

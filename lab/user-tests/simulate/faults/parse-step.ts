@@ -1,11 +1,11 @@
 import { InvalidOptions } from '../../../../src/common/errors.ts';
 import { formatValue, isOptions } from '../../../../src/raft/option-validation.ts';
 import { formatCounted } from '../../../../src/tooling/quantities.ts';
+import { ScenarioError, type ScenarioProblem } from '../../../model/scenario/problems.ts';
+import type { TimelineStep } from '../../../model/scenario/scenario.ts';
+import { workersNeededBy } from '../../../model/scenario/values/selectors.ts';
 import { step as stepSchema } from '../../../scenarios/parser/fault-settings.ts';
 import { scenarioOf } from '../../../scenarios/parser/parse.ts';
-import { ScenarioError, type ScenarioProblem } from '../../../scenarios/scenario/problems.ts';
-import type { TimelineStep } from '../../../scenarios/scenario/scenario.ts';
-import { workersNeededBy } from '../../../scenarios/scenario/values/selectors.ts';
 import type { World } from '../../../worlds/faults/world.ts';
 import { unsupportedIn } from '../../../worlds/world/subjects/limits.ts';
 

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
-import type { Scenario, TimelineStep } from '../../../scenarios/scenario/scenario.ts';
-import { selectsWorkers } from '../../../scenarios/scenario/values/selectors.ts';
+import type { Scenario, TimelineStep } from '../../../model/scenario/scenario.ts';
+import { selectsWorkers } from '../../../model/scenario/values/selectors.ts';
 import { healAll } from '../../../worlds/faults/active-fault.ts';
 import type { Link, World } from '../../../worlds/faults/world.ts';
 import type { Injection } from '../../../worlds/world/results/run-result.ts';

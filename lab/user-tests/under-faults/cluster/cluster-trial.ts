@@ -1,4 +1,4 @@
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import { vacuousRunChecker } from '../../../worlds/checkers/liveness/vacuous-run.ts';
 import type { Injection, RunResult } from '../../../worlds/world/results/run-result.ts';
 import { Timeline } from '../../../worlds/world/timeline.ts';

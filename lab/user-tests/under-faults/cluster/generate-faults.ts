@@ -1,4 +1,4 @@
-import type { Selector, TimelineStep } from '../../../scenarios/scenario/scenario.ts';
+import type { Selector, TimelineStep } from '../../../model/scenario/scenario.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import { drawFault } from '../../search/vocabulary.ts';
 import type { FaultFamily } from '../options.ts';

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
-import { idsUpTo } from '../../../scenarios/scenario/checks/membership-checks.ts';
-import type { Fault, Scenario, TimelineStep } from '../../../scenarios/scenario/scenario.ts';
+import { idsUpTo } from '../../../model/scenario/checks/membership-checks.ts';
+import type { Fault, Scenario, TimelineStep } from '../../../model/scenario/scenario.ts';
 import type { SimulatedCluster } from '../../../worlds/world/simulated/cluster.ts';
 import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { Code, Subject } from '../instance/subject.ts';

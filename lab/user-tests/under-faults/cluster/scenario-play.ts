@@ -1,4 +1,4 @@
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { WorldObservation } from '../../../worlds/checkers/checker.ts';
 import { latenciesOf } from '../../../worlds/workload/latencies.ts';
 import { originOf, type RunResult } from '../../../worlds/world/results/run-result.ts';

@@ -1,6 +1,6 @@
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import { withFailoverByTimeout } from '../../../scenarios/features/failover/settings.ts';
 import { parseScenario } from '../../../scenarios/parser/parse.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
 import { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import { print } from '../../search/print.ts';
 import { type Attempts, shrink } from '../../search/search.ts';

@@ -1,9 +1,9 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { emptyConfiguration, members } from '../../../../src/raft/membership/configuration.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import { SimulatedFailover } from '../../../scenarios/features/failover/simulated-failover.ts';
 import { chooseSizes } from '../../../scenarios/features/sizes/feature.ts';
 import { TcpNetwork } from '../../../scenarios/features/tcp/tcp-network.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
 import type { Violation, WorldObservation } from '../../../worlds/checkers/checker.ts';
 import type { ShownCall } from '../../../worlds/world/results/shown-call.ts';
 import { SimulatedCluster } from '../../../worlds/world/simulated/cluster.ts';

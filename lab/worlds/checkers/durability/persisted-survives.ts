@@ -4,7 +4,7 @@ import { type NodeId, sameMember } from '../../../../src/raft/identity.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
 import type { Envelope } from '../../../../src/raft/message.ts';
 import type { LogDamage, LogPosition, RecoveredLog } from '../../../../src/storage/contract.ts';
-import { holdsDurableState, isRedundant } from '../../../scenarios/scenario/fault-traits.ts';
+import { holdsDurableState, isRedundant } from '../../../model/scenario/fault-traits.ts';
 import type { Checker, WorldObservation } from '../checker.ts';
 import { isLessUpToDate, LogTerms } from '../log-terms.ts';
 import { type ShadowState, ShadowStateChecker } from '../shadow-state.ts';

@@ -1,6 +1,6 @@
 import type { NodeStatus } from '../../../../src/common/status/node-status.ts';
 import type { Metrics } from '../../../../src/metrics/catalogue.ts';
-import type { ClusterSpec, Scenario } from '../../../scenarios/scenario/scenario.ts';
+import type { ClusterSpec, Scenario } from '../../../model/scenario/scenario.ts';
 
 /**
  * The property of every group whose faults have healed and whose clients have stopped.

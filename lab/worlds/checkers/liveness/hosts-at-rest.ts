@@ -1,6 +1,6 @@
 import { resolveSessionLimits } from '../../../../src/node/sessions/session-limits.ts';
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
-import type { ClusterSpec } from '../../../scenarios/scenario/scenario.ts';
+import type { ClusterSpec } from '../../../model/scenario/scenario.ts';
 import { groupOfLog, isQuarantined, logOfPath } from './log-files.ts';
 
 /**

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
-import type { BegunStep, Expectations, Fault, FiredStep } from '../../../scenarios/scenario/scenario.ts';
+import type { BegunStep, Expectations, Fault, FiredStep } from '../../../model/scenario/scenario.ts';
 import type { Violation } from '../checker.ts';
 
 /** The leadership information that `LeadershipBounds` needs from the cluster. */

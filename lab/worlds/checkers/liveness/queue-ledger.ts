@@ -3,8 +3,8 @@ import type { Observation } from '../../../../src/node/base/observation.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
 import { entryMemoryBytes, MEMORY_OVERHEAD_BYTES } from '../../../../src/raft/log/entry-size.ts';
-import { hasFault } from '../../../scenarios/scenario/fault-traits.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import { hasFault } from '../../../model/scenario/fault-traits.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 
 /** A call of a workload, from its start until the replicas have certainly let go of it. */
 export interface LedgerCall {

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 
 export const refusalsChecker = 'refusals-have-causes';
 

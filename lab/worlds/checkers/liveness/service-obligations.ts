@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
-import { slowestApplyMs } from '../../../scenarios/scenario/member-settings.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import { slowestApplyMs } from '../../../model/scenario/member-settings.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import { outages } from '../../workload/availability.ts';
 import type { Operation } from '../../workload/history.ts';
 import type { Violation } from '../checker.ts';

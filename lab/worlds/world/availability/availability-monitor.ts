@@ -1,4 +1,4 @@
-import type { BegunStep, FiredStep } from '../../../scenarios/scenario/scenario.ts';
+import type { BegunStep, FiredStep } from '../../../model/scenario/scenario.ts';
 import type { Violation } from '../../checkers/checker.ts';
 import { LeadershipBounds } from '../../checkers/liveness/leadership-bounds.ts';
 import { findOverloadNotRefused } from '../../checkers/liveness/overload-refused.ts';

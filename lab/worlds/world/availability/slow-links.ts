@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { formatDuration } from '../../../../src/tooling/durations.ts';
-import { idsUpTo } from '../../../scenarios/scenario/checks/membership-checks.ts';
-import { baselineOf, baselinesOf } from '../../../scenarios/scenario/link-settings.ts';
-import type { BegunStep, Scenario, TimelineStep } from '../../../scenarios/scenario/scenario.ts';
+import { idsUpTo } from '../../../model/scenario/checks/membership-checks.ts';
+import { baselineOf, baselinesOf } from '../../../model/scenario/link-settings.ts';
+import type { BegunStep, Scenario, TimelineStep } from '../../../model/scenario/scenario.ts';
 import type { Violation } from '../../checkers/checker.ts';
 import { ServiceObligations } from '../../checkers/liveness/service-obligations.ts';
 import {

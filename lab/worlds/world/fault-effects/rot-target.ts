@@ -1,4 +1,4 @@
-import type { RotTarget } from '../../../scenarios/scenario/scenario.ts';
+import type { RotTarget } from '../../../model/scenario/scenario.ts';
 
 const PATHS: Readonly<Record<RotTarget, RegExp>> = {
   blocks: /\.blocks$/,

@@ -1,7 +1,7 @@
 import type { RaftNode } from '../../../../src/node/raft-node.ts';
 import type { Clock } from '../../../../src/platform/clock.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { ExternalClient } from '../../workload/external-clients.ts';
 import type { KvResult } from '../../workload/history.ts';
 import type { KvCommand, KvQuery, KvStateMachine } from '../../workload/kv.ts';

@@ -6,7 +6,7 @@ import type { Random } from '../../../../src/platform/random.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { Dial } from '../../../../src/transport/client-channel.ts';
 import { tcpDial } from '../../../../src/transport/tcp/dial.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import { replicaCheckers } from '../../checkers/scenario-checkers.ts';
 import { type ExternalClient, machineOfClient } from '../../workload/external-clients.ts';

@@ -1,6 +1,6 @@
-import { isPartialLoss } from '../../../scenarios/scenario/fault-traits.ts';
-import { baselinesOf } from '../../../scenarios/scenario/link-settings.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import { isPartialLoss } from '../../../model/scenario/fault-traits.ts';
+import { baselinesOf } from '../../../model/scenario/link-settings.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
 import type { ProcessFeature } from './extension.ts';
 

@@ -1,5 +1,5 @@
-import { driftPerMille } from '../../../scenarios/scenario/checks/lease-checks.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import { driftPerMille } from '../../../model/scenario/checks/lease-checks.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { Violation } from '../../checkers/checker.ts';
 import type { Injection } from './run-result.ts';
 

@@ -1,7 +1,7 @@
 // A remark on a simulated run whose rate is limited by its disks. Code takes no simulated time, so the clients that one batch has
 // answered all call again before the next batch begins. Real clients mostly miss that batch, and wait for two.
-import type { BegunStep, Scenario } from '../../../scenarios/scenario/scenario.ts';
-import type { DurationRange } from '../../../scenarios/scenario/values/duration-range.ts';
+import type { BegunStep, Scenario } from '../../../model/scenario/scenario.ts';
+import type { DurationRange } from '../../../model/scenario/values/duration-range.ts';
 import type { Operation } from '../../workload/history.ts';
 import { latenciesOf } from '../../workload/latencies.ts';
 

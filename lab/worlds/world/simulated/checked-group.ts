@@ -3,7 +3,7 @@ import type { RaftNode } from '../../../../src/node/raft-node.ts';
 import type { Clock } from '../../../../src/platform/clock.ts';
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { Checker, Violation, WorldObservation } from '../../checkers/checker.ts';
 import { CheckerSet } from '../../checkers/checker-set.ts';
 import { conductCheckers } from '../../checkers/conduct-checkers.ts';

@@ -6,7 +6,7 @@ import type { RaftNode } from '../../../../src/node/raft-node.ts';
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
 import type { RaftOptions } from '../../../../src/raft/options.ts';
 import type { Transport } from '../../../../src/transport/contract.ts';
-import type { FeatureFault } from '../../../scenarios/scenario/fault-traits.ts';
+import type { FeatureFault } from '../../../model/scenario/fault-traits.ts';
 import type { FaultHandle, Targets } from '../../faults/active-fault.ts';
 import type { Link, World } from '../../faults/world.ts';
 import type { ClientTarget } from '../../workload/kv-target.ts';

@@ -1,5 +1,5 @@
 import type { GroupId } from '../../../../src/raft/identity.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 import type { Bursts } from '../../workload/bursts.ts';
 import type { KvResult } from '../../workload/history.ts';

@@ -8,16 +8,16 @@ import type { GroupId, Incarnation, NodeId } from '../../../../src/raft/identity
 import { StorageRefused } from '../../../../src/storage/errors.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
 import { REGISTRY } from '../../../../src/storage/log-records.ts';
-import { idsUpTo } from '../../../scenarios/scenario/checks/membership-checks.ts';
-import { specOfMember } from '../../../scenarios/scenario/member-settings.ts';
+import { idsUpTo } from '../../../model/scenario/checks/membership-checks.ts';
+import { specOfMember } from '../../../model/scenario/member-settings.ts';
 import type {
   ClusterSpec,
   DiskOperation,
   DiskSpec,
   RotPlaces,
   RotTarget,
-} from '../../../scenarios/scenario/scenario.ts';
-import type { DurationRange } from '../../../scenarios/scenario/values/duration-range.ts';
+} from '../../../model/scenario/scenario.ts';
+import type { DurationRange } from '../../../model/scenario/values/duration-range.ts';
 import type { HostUsage } from '../../checkers/liveness/hosts-at-rest.ts';
 import { healAll } from '../../faults/active-fault.ts';
 import { Effects } from '../../faults/effects.ts';

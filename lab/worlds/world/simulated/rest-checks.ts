@@ -1,4 +1,4 @@
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
 import { findUnfinishedWork } from '../../checkers/liveness/cluster-at-rest.ts';
 import { findExcess, findLeftovers } from '../../checkers/liveness/hosts-at-rest.ts';
 import type { CheckedGroup, KvCluster } from './checked-group.ts';

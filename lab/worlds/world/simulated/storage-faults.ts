@@ -3,7 +3,7 @@ import { isDamagedDatabase } from '../../../../src/platform/database.ts';
 import { codeOf, isError, isInstance } from '../../../../src/platform/thrown-value.ts';
 import { BlockDamaged } from '../../../../src/storage/block-damaged.ts';
 import { SnapshotDamaged, SnapshotMismatch, StorageRefused } from '../../../../src/storage/errors.ts';
-import type { RotPlaces, RotTarget } from '../../../scenarios/scenario/scenario.ts';
+import type { RotPlaces, RotTarget } from '../../../model/scenario/scenario.ts';
 import { isRotTarget } from '../fault-effects/rot-target.ts';
 
 // A fault excuses only the failures of a storage that it can cause. Otherwise one flipped bit would hide every later

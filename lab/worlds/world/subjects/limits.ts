@@ -1,9 +1,9 @@
 // A subject is the user's code that a scenario runs in place of the lab's workload.
 
 import { formatCounted } from '../../../../src/tooling/quantities.ts';
-import { isPartialLoss } from '../../../scenarios/scenario/fault-traits.ts';
-import type { Expectations, Scenario, TimelineStep } from '../../../scenarios/scenario/scenario.ts';
-import { groupsIn, workersNeededBy } from '../../../scenarios/scenario/values/selectors.ts';
+import { isPartialLoss } from '../../../model/scenario/fault-traits.ts';
+import type { Expectations, Scenario, TimelineStep } from '../../../model/scenario/scenario.ts';
+import { groupsIn, workersNeededBy } from '../../../model/scenario/values/selectors.ts';
 
 export type SubjectKind = 'application' | 'state machine' | 'command';
 

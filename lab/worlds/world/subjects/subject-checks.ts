@@ -1,5 +1,5 @@
-import { failsWrites, fillsDisk } from '../../../scenarios/scenario/fault-traits.ts';
-import type { BegunStep, FiredStep, Scenario } from '../../../scenarios/scenario/scenario.ts';
+import { failsWrites, fillsDisk } from '../../../model/scenario/fault-traits.ts';
+import type { BegunStep, FiredStep, Scenario } from '../../../model/scenario/scenario.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import { CheckerSet } from '../../checkers/checker-set.ts';
 import { DamageRepaired } from '../../checkers/durability/damage-repaired.ts';

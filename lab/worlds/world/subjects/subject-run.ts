@@ -1,8 +1,8 @@
 import { InvalidOptions } from '../../../../src/common/errors.ts';
 import { messageOf } from '../../../../src/platform/thrown-value.ts';
-import { notesOnMildFaults, notesOnSettings } from '../../../scenarios/scenario/network-notes.ts';
-import type { Scenario } from '../../../scenarios/scenario/scenario.ts';
-import { groupsIn } from '../../../scenarios/scenario/values/selectors.ts';
+import { notesOnMildFaults, notesOnSettings } from '../../../model/scenario/network-notes.ts';
+import type { Scenario } from '../../../model/scenario/scenario.ts';
+import { groupsIn } from '../../../model/scenario/values/selectors.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import { vacuousRunChecker } from '../../checkers/liveness/vacuous-run.ts';
 import { latenciesOf } from '../../workload/latencies.ts';

@@ -1,8 +1,8 @@
 import { fc, parseScenario, serviceUnderFaults, underFaults } from 'kontiki/lab';
 import { expect, it } from 'vitest';
 import { runCommand } from '../../../../cli/lab/scenarios/run.ts';
+import { groupsIn } from '../../../../lab/model/scenario/values/selectors.ts';
 import { parseForRun } from '../../../../lab/scenarios/parser/parse.ts';
-import { groupsIn } from '../../../../lab/scenarios/scenario/values/selectors.ts';
 import { findUnsupported } from '../../../../lab/worlds/world/subjects/limits.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
 import { noRunner } from '../../../support/cli.ts';

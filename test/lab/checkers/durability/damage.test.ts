@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import type { RotTarget } from '../../../../lab/scenarios/scenario/scenario.ts';
+import type { RotTarget } from '../../../../lab/model/scenario/scenario.ts';
 import { DamageRemembered } from '../../../../lab/worlds/checkers/durability/damage-remembered.ts';
 import { DamageRepaired } from '../../../../lab/worlds/checkers/durability/damage-repaired.ts';
 import { DurableBeforeSend } from '../../../../lab/worlds/checkers/durability/durable-before-send.ts';

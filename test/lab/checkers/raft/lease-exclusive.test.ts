@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { staysWithinDrift } from '../../../../lab/model/scenario/checks/lease-checks.ts';
 import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
-import { staysWithinDrift } from '../../../../lab/scenarios/scenario/checks/lease-checks.ts';
 import { CheckerSet } from '../../../../lab/worlds/checkers/checker-set.ts';
 import { LeaseExclusive } from '../../../../lab/worlds/checkers/raft/lease-exclusive.ts';
 import { CheckedCluster } from '../../../../lab/worlds/world/simulated/checked-cluster.ts';

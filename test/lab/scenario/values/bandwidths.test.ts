@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
 import {
   bandwidthExpected,
   bandwidthPattern,
   parseBandwidth,
-} from '../../../../lab/scenarios/scenario/values/bandwidths.ts';
+} from '../../../../lab/model/scenario/values/bandwidths.ts';
+import { parseScenario } from '../../../../lab/scenarios/parser/parse.ts';
 
 it.each([
   ['100Mbps', 12_500_000],

@@ -3,7 +3,7 @@ import {
   parsePercentage,
   percentageExpected,
   percentagePattern,
-} from '../../../../lab/scenarios/scenario/values/percentages.ts';
+} from '../../../../lab/model/scenario/values/percentages.ts';
 
 describe('a percentage', () => {
   it.each([

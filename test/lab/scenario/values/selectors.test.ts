@@ -10,7 +10,7 @@ import {
   selectorExpected,
   selectorPattern,
   selectorWords,
-} from '../../../../lab/scenarios/scenario/values/selectors.ts';
+} from '../../../../lab/model/scenario/values/selectors.ts';
 
 describe('a replica selector in a scenario file', () => {
   it.each([

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { parseSize, sizeExpected, sizePattern } from '../../../../lab/scenarios/scenario/values/sizes.ts';
+import { parseSize, sizeExpected, sizePattern } from '../../../../lab/model/scenario/values/sizes.ts';
 
 it.each([
   ['0B', 0],

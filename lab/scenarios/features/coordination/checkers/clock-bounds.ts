@@ -1,4 +1,4 @@
-import type { Scenario } from '../../../scenario/scenario.ts';
+import type { Scenario } from '../../../../model/scenario/scenario.ts';
 
 /** The extreme rates of the machines' clocks. A clock that jumps has no bounds, and a suspended one has rate 0. */
 export interface ClockBounds {

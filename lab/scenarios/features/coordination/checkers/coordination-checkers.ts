@@ -1,5 +1,5 @@
+import type { Scenario } from '../../../../model/scenario/scenario.ts';
 import type { Checker } from '../../../../worlds/checkers/checker.ts';
-import type { Scenario } from '../../../scenario/scenario.ts';
 import { clockBoundsOf } from './clock-bounds.ts';
 import type { CoordinationHistory } from './coordination-history.ts';
 import { FencedLocks } from './fenced-locks.ts';

@@ -10,9 +10,9 @@ import { splitEntry } from '../../../../../src/definition/replica/writes/split-e
 import type { SplitEntry } from '../../../../../src/node/apply/applier.ts';
 import type { Index, Term } from '../../../../../src/raft/log/entry.ts';
 import type { Stamp } from '../../../../../src/storage/library-format.ts';
+import type { Scenario } from '../../../../model/scenario/scenario.ts';
 import { isForeignCommand } from '../../../../worlds/workload/kv.ts';
 import type { SimulatedRandom } from '../../../../worlds/world/simulated/engine/random.ts';
-import type { Scenario } from '../../../scenario/scenario.ts';
 import type { Draw, DrawSource } from './erratic-ledger.ts';
 import type { GuestCorrection, GuestImport } from './row-operator.ts';
 

@@ -14,9 +14,9 @@ import {
 import { decodeRow } from '../../../../../src/definition/tables/row-reader.ts';
 import { type Encoded, encodeRow, itemOf } from '../../../../../src/definition/tables/row-writer.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';
+import type { Scenario } from '../../../../model/scenario/scenario.ts';
 import { describeUnexcused, isExcused } from '../../../../worlds/workload/excused-errors.ts';
 import type { SimulatedRandom } from '../../../../worlds/world/simulated/engine/random.ts';
-import type { Scenario } from '../../../scenario/scenario.ts';
 import type { LedgerChecker } from '../checked-ledger.ts';
 import { type Outcome, outcomeOf, type PlainModel } from '../plain-model.ts';
 import { GUESTS, type Guest, SEATS } from './erratic-ledger.ts';

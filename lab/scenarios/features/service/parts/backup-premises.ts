@@ -2,7 +2,7 @@ import { bufferOf } from '../../../../../src/platform/bytes/buffer-of.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';
 import type { Index } from '../../../../../src/raft/log/entry.ts';
 import { BACKUP_PREFIX_BYTES, decodeBackupHead } from '../../../../../src/storage/backup-format.ts';
-import { hasFault } from '../../../scenario/fault-traits.ts';
+import { hasFault } from '../../../../model/scenario/fault-traits.ts';
 import type { Running, ServicePart } from './contract.ts';
 
 /** Checks the premise of the argument in `streamServiceBackup`, in the scenarios that have a `restore` step. */

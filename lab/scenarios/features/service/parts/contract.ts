@@ -5,6 +5,8 @@ import type { ServiceGroup } from '../../../../../src/service/options.ts';
 import type { SqlCluster } from '../../../../../src/sqlite/database/client/cluster-link.ts';
 import type { DirectAccess } from '../../../../../src/sqlite/database/client/direct-line.ts';
 import type { SqlClient, SqlClientOptions } from '../../../../../src/sqlite/index.ts';
+import type { FeatureFault } from '../../../../model/scenario/fault-traits.ts';
+import type { ServiceSpec } from '../../../../model/scenario/feature-specs.ts';
 import type { Checker } from '../../../../worlds/checkers/checker.ts';
 import type { FaultHandle, Targets } from '../../../../worlds/faults/active-fault.ts';
 import type { GroupView } from '../../../../worlds/world/group-view.ts';
@@ -14,8 +16,6 @@ import type { SimulatedRun } from '../../../../worlds/world/simulated/extension.
 import type { Running, ServiceInstance } from '../../../../worlds/world/simulated/service/instance.ts';
 import type { SimulatedServiceOptions } from '../../../../worlds/world/simulated/service/service-process.ts';
 import type { ScenarioDocument } from '../../../generators/document.ts';
-import type { FeatureFault } from '../../../scenario/fault-traits.ts';
-import type { ServiceSpec } from '../../../scenario/feature-specs.ts';
 import type { Situations } from '../../contract.ts';
 
 export type { Running, ServiceInstance };

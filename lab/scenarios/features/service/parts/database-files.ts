@@ -1,6 +1,6 @@
+import { size } from '../../../../model/scenario/settings.ts';
 import type { Settings } from '../../../generators/document.ts';
 import { pick } from '../../../generators/families.ts';
-import { size } from '../../../scenario/settings.ts';
 import type { ServicePart } from './contract.ts';
 
 /** Aims at the safety arguments of SQLite's files. `SqlPremises` and the model of the driver check their premises. */

@@ -1,3 +1,6 @@
+import { type FeatureFault, hasFault } from '../../../../model/scenario/fault-traits.ts';
+import type { Fault, Scenario } from '../../../../model/scenario/scenario.ts';
+import { keyword, section, selector } from '../../../../model/scenario/settings.ts';
 import {
   effective,
   type FaultHandle,
@@ -8,9 +11,6 @@ import {
 import type { SimulatedServiceOptions } from '../../../../worlds/world/simulated/service/service-process.ts';
 import { type SimulatedChild, watchChildren } from '../../../../worlds/world/simulated/service/sql-child.ts';
 import { pick } from '../../../generators/families.ts';
-import { type FeatureFault, hasFault } from '../../../scenario/fault-traits.ts';
-import type { Fault, Scenario } from '../../../scenario/scenario.ts';
-import { keyword, section, selector } from '../../../scenario/settings.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from './contract.ts';
 
 const hang = section({

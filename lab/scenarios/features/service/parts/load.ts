@@ -1,5 +1,9 @@
 import { sleep } from '../../../../../src/platform/timer.ts';
 import { statementsIn } from '../../../../../src/sqlite/database/commands/commands.ts';
+import { type FeatureFault, hasFault } from '../../../../model/scenario/fault-traits.ts';
+import type { ServiceLoad } from '../../../../model/scenario/feature-specs.ts';
+import type { Fault } from '../../../../model/scenario/scenario.ts';
+import { duration, integer, section, selector } from '../../../../model/scenario/settings.ts';
 import {
   effective,
   type FaultHandle,
@@ -11,10 +15,6 @@ import type { SimulatedRandom } from '../../../../worlds/world/simulated/engine/
 import type { SimulatedServiceOptions } from '../../../../worlds/world/simulated/service/service-process.ts';
 import type { ScenarioDocument, Settings } from '../../../generators/document.ts';
 import { pick } from '../../../generators/families.ts';
-import { type FeatureFault, hasFault } from '../../../scenario/fault-traits.ts';
-import type { ServiceLoad } from '../../../scenario/feature-specs.ts';
-import type { Fault } from '../../../scenario/scenario.ts';
-import { duration, integer, section, selector } from '../../../scenario/settings.ts';
 import { RateRecovers } from '../../overload/rate-recovers.ts';
 import type { Running, ServiceDriver, ServiceInstance, ServicePart, ServiceRun } from './contract.ts';
 import { followWriters, workDoneBy } from './writer-calls.ts';

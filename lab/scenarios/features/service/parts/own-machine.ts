@@ -2,13 +2,13 @@ import type { Observation } from '../../../../../src/node/base/observation.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';
 import type { NodeId } from '../../../../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../../../../src/service/options.ts';
+import { flag } from '../../../../model/scenario/settings.ts';
 import type { Bursts } from '../../../../worlds/workload/bursts.ts';
 import { isExcused } from '../../../../worlds/workload/excused-errors.ts';
 import { KvStateMachine } from '../../../../worlds/workload/kv.ts';
 import type { SimulatedServiceOptions } from '../../../../worlds/world/simulated/service/service-process.ts';
 import { hasStep } from '../../../generators/document.ts';
 import { pick } from '../../../generators/families.ts';
-import { flag } from '../../../scenario/settings.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from './contract.ts';
 import { withSettings } from './with-settings.ts';
 

@@ -1,11 +1,11 @@
 import { sleep } from '../../../../../src/platform/timer.ts';
 import type { NodeId } from '../../../../../src/raft/identity.ts';
 import type { Service } from '../../../../../src/service/service.ts';
+import { hasFault } from '../../../../model/scenario/fault-traits.ts';
+import { flag } from '../../../../model/scenario/settings.ts';
 import type { SimulatedServiceOptions } from '../../../../worlds/world/simulated/service/service-process.ts';
 import type { Settings } from '../../../generators/document.ts';
 import { pick } from '../../../generators/families.ts';
-import { hasFault } from '../../../scenario/fault-traits.ts';
-import { flag } from '../../../scenario/settings.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from './contract.ts';
 import { applyStallMsOf } from './hangs.ts';
 import { withSettings } from './with-settings.ts';

@@ -3,11 +3,11 @@ import { codeOf, messageOf } from '../../../../../src/platform/thrown-value.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';
 import type { NodeId } from '../../../../../src/raft/identity.ts';
 import type { SqlClient } from '../../../../../src/sqlite/index.ts';
+import { size } from '../../../../model/scenario/settings.ts';
 import type { Bursts } from '../../../../worlds/workload/bursts.ts';
 import type { SimulatedRandom } from '../../../../worlds/world/simulated/engine/random.ts';
 import { hasStep, type Settings } from '../../../generators/document.ts';
 import { pick } from '../../../generators/families.ts';
-import { size } from '../../../scenario/settings.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from './contract.ts';
 import type { Demand } from './progress/disk-rule.ts';
 

@@ -1,7 +1,7 @@
 import { sleep } from '../../../../../src/platform/timer.ts';
 import type { Service } from '../../../../../src/service/service.ts';
+import { size } from '../../../../model/scenario/settings.ts';
 import { hasStep } from '../../../generators/document.ts';
-import { size } from '../../../scenario/settings.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from './contract.ts';
 import { withSettings } from './with-settings.ts';
 

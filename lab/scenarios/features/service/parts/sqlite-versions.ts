@@ -1,7 +1,7 @@
 import { type Connect, defineFunction, prepare } from '../../../../../src/sqlite/base/driver.ts';
+import { replicaIds } from '../../../../model/scenario/settings.ts';
 import type { SimulatedServiceOptions } from '../../../../worlds/world/simulated/service/service-process.ts';
 import { pick } from '../../../generators/families.ts';
-import { replicaIds } from '../../../scenario/settings.ts';
 import type { Running, ServiceDriver, ServicePart, ServiceRun } from './contract.ts';
 import { withSettings } from './with-settings.ts';
 

@@ -1,10 +1,10 @@
 import { codeOf, messageOf } from '../../../../../src/platform/thrown-value.ts';
 import { sleep } from '../../../../../src/platform/timer.ts';
 import type { SqlClient } from '../../../../../src/sqlite/index.ts';
+import { size } from '../../../../model/scenario/settings.ts';
 import type { SimulatedRandom } from '../../../../worlds/world/simulated/engine/random.ts';
 import { hasStep, type Settings } from '../../../generators/document.ts';
 import { pick } from '../../../generators/families.ts';
-import { size } from '../../../scenario/settings.ts';
 import type { Running, ServiceDriver, ServiceInstance, ServicePart, ServiceRun } from './contract.ts';
 import { type Demand, spaceOf } from './progress/disk-rule.ts';
 import { NEUTRAL_FAULTS } from './small-disks.ts';

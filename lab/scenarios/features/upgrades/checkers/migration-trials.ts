@@ -2,9 +2,9 @@ import type { Migration } from '../../../../../src/node/base/state-machine.ts';
 import type { NodeId } from '../../../../../src/raft/identity.ts';
 import type { Term } from '../../../../../src/raft/log/entry.ts';
 import type { RaftState } from '../../../../../src/raft/state.ts';
+import { isBaselineCalm } from '../../../../model/scenario/fault-traits.ts';
+import type { Scenario } from '../../../../model/scenario/scenario.ts';
 import { type Checker, endsProcess, type WorldObservation } from '../../../../worlds/checkers/checker.ts';
-import { isBaselineCalm } from '../../../scenario/fault-traits.ts';
-import type { Scenario } from '../../../scenario/scenario.ts';
 
 /** The known history of one replica since its state machine was created. */
 interface Life {

@@ -1,8 +1,8 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Disk, DiskFile } from '../../../../../src/platform/disk.ts';
-import type { DiskOperation } from '../../../../scenarios/scenario/scenario.ts';
-import type { DurationRange } from '../../../../scenarios/scenario/values/duration-range.ts';
+import type { DiskOperation } from '../../../../model/scenario/scenario.ts';
+import type { DurationRange } from '../../../../model/scenario/values/duration-range.ts';
 import type { Effect } from '../../../faults/effects.ts';
 import { addUntilHealed, Holds } from '../../fault-effects/holds.ts';
 import { Slowdowns } from '../../fault-effects/slowdowns.ts';

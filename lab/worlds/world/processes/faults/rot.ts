@@ -1,6 +1,6 @@
 import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 'node:fs';
 import { join, sep } from 'node:path';
-import type { ClusterSpec, RotPlaces, RotTarget } from '../../../../scenarios/scenario/scenario.ts';
+import type { ClusterSpec, RotPlaces, RotTarget } from '../../../../model/scenario/scenario.ts';
 import { isRotTarget } from '../../fault-effects/rot-target.ts';
 import type { SimulatedRandom } from '../../simulated/engine/random.ts';
 

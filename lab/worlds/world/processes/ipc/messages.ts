@@ -1,8 +1,8 @@
 import type { NodeStatus } from '../../../../../src/common/status/node-status.ts';
 import type { NodeId } from '../../../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../../../src/raft/message.ts';
-import type { DiskOperation, Scenario } from '../../../../scenarios/scenario/scenario.ts';
-import type { DurationRange } from '../../../../scenarios/scenario/values/duration-range.ts';
+import type { DiskOperation, Scenario } from '../../../../model/scenario/scenario.ts';
+import type { DurationRange } from '../../../../model/scenario/values/duration-range.ts';
 import type { Effect } from '../../../faults/effects.ts';
 import type { RecordedObservation } from '../recording/observation-record.ts';
 import type { SerializedError } from './serialized-error.ts';

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../../../src/raft/identity.ts';
-import type { Scenario } from '../../../../scenarios/scenario/scenario.ts';
+import type { Scenario } from '../../../../model/scenario/scenario.ts';
 import type { Checker, Violation, WorldObservation } from '../../../checkers/checker.ts';
 import { CheckerSet } from '../../../checkers/checker-set.ts';
 import type { StateDigest } from '../../../checkers/raft/replica-equality.ts';

@@ -1,5 +1,5 @@
 import type { OpenDatabase } from '../../../../../src/platform/database.ts';
-import type { RotPlaces } from '../../../../scenarios/scenario/scenario.ts';
+import type { RotPlaces } from '../../../../model/scenario/scenario.ts';
 import type { SimulatedDevice } from '../disk/device.ts';
 import type { SimulatedDisk } from '../disk/disk.ts';
 import { normalizePath } from '../disk/file-tree.ts';

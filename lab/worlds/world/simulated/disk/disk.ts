@@ -1,5 +1,5 @@
 import type { DirectoryLock, Disk } from '../../../../../src/platform/disk.ts';
-import type { RotPlaces } from '../../../../scenarios/scenario/scenario.ts';
+import type { RotPlaces } from '../../../../model/scenario/scenario.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import type { SimulatedRandom } from '../engine/random.ts';
 import { deviceError, NAME, READ, type SimulatedDevice, SYNC } from './device.ts';

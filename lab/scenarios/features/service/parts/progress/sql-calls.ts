@@ -1,9 +1,9 @@
 import { codeOf, messageOf } from '../../../../../../src/platform/thrown-value.ts';
 import { LEASE_MS } from '../../../../../../src/sqlite/database/protocol/protocol.ts';
 import type { SqlClient, SqlClientOptions, SqlTransaction } from '../../../../../../src/sqlite/index.ts';
+import { hasFault } from '../../../../../model/scenario/fault-traits.ts';
 import { noticesWithinMs } from '../../../../../worlds/checkers/liveness/refusal-causes.ts';
 import { followCalls, type OnCallEnded } from '../../../../../worlds/world/simulated/follow-calls.ts';
-import { hasFault } from '../../../../scenario/fault-traits.ts';
 import type { ServiceRun } from '../contract.ts';
 import { demandOfBulk } from '../small-disks.ts';
 import { demandOfUpkeep } from '../upkeep.ts';

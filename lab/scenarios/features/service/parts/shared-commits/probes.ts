@@ -1,9 +1,9 @@
 import type { Clock } from '../../../../../../src/platform/clock.ts';
 import { sleep } from '../../../../../../src/platform/timer.ts';
 import type { SqlClient, SqlTransaction } from '../../../../../../src/sqlite/index.ts';
+import type { ServiceSpec } from '../../../../../model/scenario/feature-specs.ts';
 import type { SimulatedRandom } from '../../../../../worlds/world/simulated/engine/random.ts';
 import { pick } from '../../../../generators/families.ts';
-import type { ServiceSpec } from '../../../../scenario/feature-specs.ts';
 import { isRefused, REFUSED_NAME } from '../sql-exercises.ts';
 
 /** `WatchedWriter` disturbs a direct step whose text has one of these comments. */
