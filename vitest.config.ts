@@ -20,11 +20,12 @@ const longAlone = [
   'test/promises/upgrade/queues.long.test.ts',
   'test/promises/upgrade/secret.long.test.ts',
 ];
-/** The tests of `npm run test:fuzzer`, which run fuzzing campaigns, or check that the lab detects mutants. */
+/** These slow tests of the lab stay in the full gate. They plant bugs in users' code, or certify the storages. */
+const labInGate = ['typical-bugs', 'deep-bugs', 'applications', 'certified-storages'];
+/** The tests of `npm run test:fuzzer`: fuzzing campaigns, mutants, and the other slow tests of the lab and its commands. */
 const fuzzer = [
-  'test/lab/zoo/*.long.test.ts',
-  'test/lab/fuzz/livelock.long.test.ts',
-  'test/cli/lab/fuzzing/*.long.test.ts',
+  `test/lab/**/!(${labInGate.join('|')}).long.test.ts`,
+  'test/cli/lab/**/*.long.test.ts',
   'test/examples/ci.long.test.ts',
 ];
 /** Tests that measure the memory of their process, and so must not share it with other tests. */

@@ -17,7 +17,6 @@ export const shortGate: readonly string[] = [
   'test/definition/queues/',
   'test/definition/memory/flat-heap.long.test.ts',
   'test/definition/memory/groups.long.test.ts',
-  'test/lab/under-faults/definitions.long.test.ts',
   'test/examples/hotel.long.test.ts',
   // These show the guarantees on lost writes, stale reads and locks (docs/reference/guarantees.md).
   'test/examples/kv.e2e.long.test.ts',
@@ -27,8 +26,6 @@ export const shortGate: readonly string[] = [
   'test/service/sql-reads.long.test.ts',
   // These take only seconds, but would take `npm test` past its four minutes.
   'test/cli/operate/rows/importing.long.test.ts',
-  'test/lab/report/page/viewer.long.test.ts',
-  'test/lab/under-faults/waiting-queries.long.test.ts',
   'test/service/certificate-files.long.test.ts',
   'test/service/own-secret.long.test.ts',
   'test/sqlite/database/transactions/batched-steps.long.test.ts',

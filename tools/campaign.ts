@@ -45,7 +45,8 @@ const campaigns = new Map<string, Campaign>(
       steps: [['--env-file=test/built.env', ...vitest, ...properties]],
     },
     fuzzer: {
-      description: 'the fuzzer against its mutants, and against the bugs that it has found',
+      description:
+        'the slow tests of the lab, and the fuzzer against its mutants and the bugs that it has found',
       steps: [
         ['--env-file=test/built.env', ...vitest, '--project', 'fuzzer'],
         ['dist/tools/fuzz-found/main.js'],

@@ -12,9 +12,14 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  full-check:
+  gate:
+    strategy:
+      fail-fast: false
+      matrix:
+        # Together, these are `.ci/run full`.
+        stage: [check, test, long-core, scenarios, long-rest, first-hour, searches, processes, browser]
     runs-on: ubuntu-latest
-    timeout-minutes: 100
+    timeout-minutes: 45
     steps:
       - uses: actions/checkout@v7
         with:
@@ -25,9 +30,13 @@ jobs:
         with:
           node-version: 26
           cache: npm
-      - run: .ci/run full
+      - run: .ci/run install ${{ matrix.stage }}
 
   fuzzer:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard: [1, 2]
     runs-on: ubuntu-latest
     timeout-minutes: 70
     steps:
@@ -40,13 +49,13 @@ jobs:
           node-version: 26
           cache: npm
       - run: npm ci
-      - run: npm run test:fuzzer
+      - run: npm run test:fuzzer -- --shard=${{ matrix.shard }}/2
 
   test:
     strategy:
       fail-fast: false
       matrix:
-        os: [ubuntu-latest, macos-latest, windows-latest]
+        os: [macos-latest, windows-latest]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
     steps:

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { temporaryFolder } from '../support/folders.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -47,6 +48,12 @@ describe.skipIf(process.platform === 'win32')('the gate', () => {
     expect(full.calls.filter((call) => call.includes('build'))).toHaveLength(1);
     expect(full.summary).toMatch(/^long-rest +the other slow tests +\d+ +passed$/m);
     expect(short.summary).not.toContain('long-rest');
+  });
+
+  it('has a job in the workflow for each stage of its full form', () => {
+    const { jobs } = parse(readFileSync(join(root, '.github/workflows/ci.yml'), 'utf8'));
+    const stages = gate(['full']).summary.match(/^[a-z-]+(?= +\d+$)/gm);
+    expect(['install', ...jobs.gate.strategy.matrix.stage]).toEqual(stages);
   });
 
   it('reports the failures of all stages and background steps, each with its command', () => {
