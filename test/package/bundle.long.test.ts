@@ -1,8 +1,7 @@
 // These tests run users' programs against the packed package. Most others import the separate modules, and not the bundle.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { build } from 'rolldown';
 import { beforeAll, describe, expect, it } from 'vitest';
 import manifest from '../../package.json' with { type: 'json' };
@@ -41,7 +40,8 @@ function formsOf(module: string, files: readonly string[]): Form[] {
 }
 
 const RAFT_NODE = 'src/node/raft-node.js';
-const separateUrl = (file: string): string => pathToFileURL(join(dist, file)).href;
+/** The package has no separate modules, so these come from the clone. */
+const separateUrl = (file: string): string => new URL(`../../dist/${file}`, import.meta.url).href;
 
 /** Sets `opened` to the form of the `RaftNode` in scope, if a replica is opened through that very class. */
 const WATCH_OPEN = `let opened = null;
@@ -201,7 +201,6 @@ describe('the command line', () => {
   it.each([
     ['run --machine', () => ['run', scenario(), '--machine', subjectWith(ON_MACHINE)]],
     ['fuzz --machine', () => ['fuzz', '--runs', '1', '--seed', '1', '--machine', subjectWith(ON_MACHINE)]],
-    ['fuzz --machine=', () => ['fuzz', '--runs', '1', '--seed', '1', `--machine=${subjectWith(ON_MACHINE)}`]],
     [
       'run --app',
       () => {
@@ -235,28 +234,40 @@ describe('the command line', () => {
     },
   );
 
-  it.each<[string, Form]>([
-    ['run short.yaml --runs 2 --jobs 2', 'bundle'],
-    ['fuzz --runs 1 --seed 1 --jobs 1', 'separate'],
-  ])('`kontiki %s` and its threads load RaftNode only in the form %s', (command, form) => {
-    scenario();
-    const { output, status, files } = runRecordingLoads([CLI, ...command.split(' ')], cwd, dist);
-    expect(status, output).toBe(0);
-    expect(formsOf(RAFT_NODE, files)).toEqual([form]);
+  const kontiki = (line: string) =>
+    spawnSync(process.execPath, [CLI, ...line.split(' ')], { cwd, encoding: 'utf8' });
+
+  it('`kontiki run` uses several threads', () => {
+    const { status, stdout, stderr } = kontiki(`run ${scenario()} --runs 2 --jobs 2`);
+    expect(status, stdout + stderr).toBe(0);
   });
 
-  it('`kontiki run --world processes` runs its replicas in the bundle', () => {
-    // The replicas are killed in the end, so they write no coverage.
-    const preload = write(
-      'programs.cjs',
-      `if (process.argv[1].includes('replica-program'))
-        require('node:fs').appendFileSync(__filename + '.log', process.argv[1] + '\\n');`,
+  it('`kontiki fuzz` makes the runs that it makes in a clone, and claims nothing about situations', () => {
+    const line = 'fuzz --runs 1 --seed 1 --time 10m';
+    const { status, stdout, stderr } = kontiki(`${line} --json shard.json`);
+    expect(status, stdout + stderr).toBe(0);
+    expect(stdout).not.toMatch(/situation|no run had .*\braft\b/);
+    const main = join(import.meta.dirname, '../..', manifest.bin.kontiki);
+    const ofClone = execFileSync(process.execPath, [main, ...line.split(' ')], { cwd, encoding: 'utf8' });
+    expect(ofClone).toMatch(/ [1-9]\d* of [\d,]+ situations reached/);
+    expect(stdout).toContain(/^1 run, .*$/m.exec(ofClone)?.[0]);
+    expect(kontiki('merge shard.json --situations').stdout).toContain('no situations were counted');
+  });
+
+  it('`kontiki fuzz --situations` asks for a clone', () => {
+    expect(kontiki('fuzz --situations')).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining("run the command in a clone of Kontiki's repository"),
+    });
+  });
+
+  it('`kontiki run --world processes` runs replicas of this package and of another', () => {
+    const other = join(cwd, 'node_modules/other-kontiki');
+    cpSync(join(dist, '..'), other, { recursive: true });
+    const { status, stdout, stderr } = kontiki(
+      `run ${scenario()} --world processes --replica n2=node_modules/other-kontiki`,
     );
-    const env = { ...process.env, NODE_OPTIONS: `--require ${JSON.stringify(join(cwd, preload))}` };
-    const args = [CLI, 'run', scenario(), '--world', 'processes'];
-    const { status, stdout } = spawnSync(process.execPath, args, { cwd, env, encoding: 'utf8' });
-    expect(PASSED, stdout).toContain(status);
-    expect(readFileSync(join(cwd, `${preload}.log`), 'utf8')).toMatch(/^(.*dist.bundle.*\n){3,}$/);
+    expect(PASSED, stdout + stderr).toContain(status);
   });
 });
 

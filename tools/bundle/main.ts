@@ -1,6 +1,6 @@
 // The second half of `npm run build`. It calls the bundler's API, whose command line would list every file.
 import { build, type Plugin, rolldown } from 'rolldown';
-import { packageBundle } from './package-bundle.ts';
+import { launcher, packageBundle } from './package-bundle.ts';
 import { ignoreUnreachableDeclarations } from './unreachable-declarations.ts';
 
 /** Not every browser knows `using`. */
@@ -10,6 +10,7 @@ ignoreUnreachableDeclarations();
 
 await build([
   packageBundle,
+  launcher,
   // A bundled application has none of Kontiki's files, so the code of its worker and query processes travels as text.
   {
     input: 'src/service/embedded.ts',

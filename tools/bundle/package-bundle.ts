@@ -15,7 +15,11 @@ const PROGRAMS = [
   'cli/run-in-process.js',
   'cli/lab/scenarios/run-thread.js',
   'cli/lab/scenarios/machine-search-program.js',
+  'lab/kontiki-tests/fuzz/worker.js',
   'lab/user-tests/commands/preload/agent.js',
+  'lab/worlds/world/processes/guardian-program.js',
+  'lab/worlds/world/processes/lock-program.js',
+  'lab/worlds/world/processes/proxies-program.js',
   'lab/worlds/world/processes/replica-program.js',
   ...readdirSync('lab/scenarios/features')
     .map((feature) => `lab/scenarios/features/${feature}/in-replica.js`)
@@ -56,6 +60,16 @@ export const packageBundle: BuildOptions = {
   },
 };
 
+/** The `kontiki` command is a file of its own, because it must enable the compile cache before it loads the bundle. */
+export const launcher: BuildOptions = {
+  input: { 'cli/main': 'cli/main.ts' },
+  platform: 'node',
+  external: PACKAGES,
+  checks: { bundlerTimings: false },
+  plugins: [separateUrls()],
+  output: { dir: 'dist', format: 'esm', comments: false },
+};
+
 function inDist(path: string): string {
   return posix.relative('dist', path);
 }
@@ -93,7 +107,7 @@ function separateUrls(): Plugin {
 }
 
 /**
- * A plugin that takes the worker's script from the separate modules. The bundle needs it only inside an
+ * A plugin that leaves the embedded scripts in a file of their own. The bundle needs them only inside an
  * application's bundle.
  */
 function separateMemberScript(): Plugin {

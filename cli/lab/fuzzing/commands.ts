@@ -13,7 +13,7 @@ export const fuzz = {
     '--runs <n>': 'stop after this many runs, unless --time expires first',
     '--shard <i/n>': 'run part i of a campaign split across n machines, such as 1/4',
     '--focus <feature>': 'run only small, short scenarios with this feature, such as sessions or tcp',
-    '--situations': 'list how many runs reached each situation',
+    '--situations': 'list how many runs reached each situation (only in a clone of Kontiki)',
     '--out <dir>': { help: 'directory for failures', default: 'scenarios/found' },
     '--json <file>': 'also write the result as JSON, for `kontiki merge`',
     '--fail-fast': 'stop at the first violation',
@@ -32,7 +32,7 @@ With --machine, the first failure ends the search. It is saved as a module that
 repeats only that failure when you pass it as --machine.
 
   kontiki fuzz --time 10m
-  kontiki fuzz --focus persistence --situations
+  kontiki fuzz --focus persistence
   kontiki fuzz --time 8m --shard 2/4 --seed 7
   kontiki fuzz --machine ./test/inventory.faults.js --time 5m
 

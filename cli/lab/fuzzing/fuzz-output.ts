@@ -28,6 +28,9 @@ export function formatReach(
 ): string {
   const percent = (part: number, of: number): string =>
     `${(Math.floor((1_000 * part) / (of || 1)) / 10).toFixed(1)}%`;
+  const misses = `${formatCount(missed)} of ${formatCounted(planned, 'planned fault')} missed (${percent(missed, planned)})`;
+  if (situations.size === 0)
+    return `${misses}${listsAll ? "; no situations were counted, because only a clone of Kontiki's repository can" : ''}\n`;
   const counts = [...situations].sort((a, b) => a[1] - b[1]);
   const reachedIn = (least: number): number => counts.filter(([, times]) => times >= least).length;
   const rows = table(
@@ -35,8 +38,7 @@ export function formatReach(
     { rightAligned: [0, 1], widthsMin: [8] },
   ).map((line) => `${line}\n`);
   return (
-    `${formatCount(missed)} of ${formatCounted(planned, 'planned fault')} missed (${percent(missed, planned)}); ` +
-    `${reachedIn(1)} of ${formatCounted(counts.length, 'situation')} reached, ${reachedIn(runs / 100)} in at least 1% of the runs\n` +
+    `${misses}; ${reachedIn(1)} of ${formatCounted(counts.length, 'situation')} reached, ${reachedIn(runs / 100)} in at least 1% of the runs\n` +
     (listsAll ? rows.join('') : '')
   );
 }

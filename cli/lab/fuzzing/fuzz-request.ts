@@ -1,6 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { focusable } from '../../../lab/kontiki-tests/fuzz/situations.ts';
 import type { Feature } from '../../../lab/scenarios/features/contract.ts';
+import { hasSeparateModules } from '../../../src/platform/system/node-bundle.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
 import { durationOption, integerOption, invalidOption, JOBS_MAX, SEED_MAX } from '../../option-values.ts';
@@ -17,6 +18,8 @@ export interface FuzzRequest {
   readonly shard: { readonly part: number; readonly of: number };
   readonly failFast: boolean;
   readonly focus: Feature | undefined;
+  /** Whether the situations are counted, which takes the separate modules of a clone. */
+  readonly hasProbes: boolean;
   readonly listsSituations: boolean;
 }
 
@@ -45,7 +48,13 @@ export function readFuzzRequest(args: FuzzArguments, env: CliEnvironment, proble
       invalidOption('--focus', args.focus, `one of ${focusable.map(({ name }) => name).join(', ')}`),
     );
   const listsSituations = args.situations === true;
-  return { timeMs, seed, jobs, runs, shard, failFast: args.failFast ?? false, focus, listsSituations };
+  const hasProbes = hasSeparateModules();
+  if (listsSituations && !hasProbes)
+    problems.push(
+      "--situations: an installed package cannot count situations. Omit the option, or run the command in a clone of Kontiki's repository",
+    );
+  const failFast = args.failFast ?? false;
+  return { timeMs, seed, jobs, runs, shard, failFast, focus, hasProbes, listsSituations };
 }
 
 /** Parses `--shard`, and appends an error to `problems` if it is invalid. */

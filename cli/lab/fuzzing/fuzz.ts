@@ -40,8 +40,9 @@ export async function fuzzCommand(args: FuzzArguments, env: CliEnvironment): Pro
     return refuse(env, 'fuzz', problems);
   }
   const build = json === null ? '' : buildDigest();
+  const ownProbes = request.hasProbes ? probes : [];
   return interruptible(env, async (signal) => {
-    const context = { pool: workerPool(request.jobs, signal, probes), env, signal };
+    const context = { pool: workerPool(request.jobs, signal, ownProbes), env, signal };
     try {
       const beganAt = env.now();
       const {
@@ -89,7 +90,7 @@ interface FuzzContext {
 }
 
 async function fuzz(
-  { timeMs, seed, runs, shard, jobs, failFast, focus, listsSituations }: FuzzRequest,
+  { timeMs, seed, runs, shard, jobs, failFast, focus, hasProbes, listsSituations }: FuzzRequest,
   { pool, env, signal }: FuzzContext,
 ): Promise<Progress> {
   const progressLine = new ProgressLine(env);
@@ -102,6 +103,7 @@ async function fuzz(
     seed: seed * shard.of + shard.part - 1,
     failFast,
     focus,
+    hasProbes,
     ...(runs === null ? {} : { runsMax: runs }),
     shouldStop: () => signal.aborted || env.now() - beganAt >= timeMs,
     onRound: (now) => progressLine.update(() => formatProgress(now)),

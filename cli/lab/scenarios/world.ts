@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { idsUpTo } from '../../../lab/model/scenario/checks/membership-checks.ts';
 import type { Scenario } from '../../../lab/model/scenario/scenario.ts';
@@ -124,9 +123,9 @@ export async function chooseWorld(
 }
 
 async function validateBuild(path: string, build: string): Promise<string | null> {
-  if (!existsSync(join(build, 'src', 'index.js')))
-    return `found no build in ${path}, expected a folder with dist/src/index.js`;
-  const { checkBuildLoads } = await import('../../../lab/worlds/world/processes/builds.ts');
+  const { checkBuildLoads, libraryFiles } = await import('../../../lab/worlds/world/processes/builds.ts');
+  if (libraryFiles(build).length === 0)
+    return `found no build in ${path}, expected an installed package or a built clone of Kontiki`;
   const problem = await checkBuildLoads(build);
   if (problem === null) return null;
   return `the build in ${path} cannot be run (${problem}): expected a build of Kontiki with its dependencies installed`;

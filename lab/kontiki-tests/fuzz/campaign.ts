@@ -14,6 +14,8 @@ export interface CampaignOptions {
   readonly focus?: Feature | undefined;
   /** The maximum number of runs. Default: no limit. */
   readonly runsMax?: number;
+  /** Whether the pool has the probes, without which no situation is counted. Default: true. */
+  readonly hasProbes?: boolean;
   /** Whether to stop at the first violation. Default: false. */
   readonly failFast?: boolean;
   /** Called before and after runs. Once it returns true, the runs in progress finish and fuzzing ends. */
@@ -32,7 +34,7 @@ export interface Progress {
   /** The number of faults in the scenarios, and how many of them found no trigger or no target. */
   readonly planned: number;
   readonly missed: number;
-  /** The number of runs that reached each situation. They are counted only if the pool has the probes. */
+  /** The number of runs that reached each situation. Empty without probes. */
   readonly situations: ReadonlyMap<string, number>;
   /** The features that a campaign can focus on, and that no run has had yet. Empty if this one has a focus. */
   readonly featuresWithoutRun: ReadonlySet<string>;
@@ -60,12 +62,13 @@ const RUNS_PER_ROUND = 16;
  * depends only on the seed and the number of its run, never on earlier results (docs/internals/decisions/0025).
  */
 export async function runCampaign(options: CampaignOptions): Promise<Progress> {
-  const { pool, focus, runsMax = Number.POSITIVE_INFINITY, shouldStop, onRound } = options;
+  const { pool, focus, hasProbes = true, runsMax = Number.POSITIVE_INFINITY, shouldStop, onRound } = options;
   const schedule = new RunSchedule(options.seed, focus);
-  const featuresWithoutRun = new Set((focus === undefined ? focusable : []).map(({ name }) => name));
+  const recognizable = focusable.filter(({ isUsed }) => hasProbes || isUsed !== undefined);
+  const featuresWithoutRun = new Set((focus === undefined ? recognizable : []).map(({ name }) => name));
   const injected = new Map<string, number>();
   const findings = new Map<string, Finding>();
-  const situations = new Map(situationsOf(focus).map((name) => [name, 0]));
+  const situations = new Map((hasProbes ? situationsOf(focus) : []).map((name) => [name, 0]));
   const progress = {
     runs: 0,
     inconclusive: 0,

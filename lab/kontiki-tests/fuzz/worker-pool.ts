@@ -1,3 +1,4 @@
+import { programUrl } from '../../../src/platform/system/node-bundle.ts';
 import {
   ThreadLimitExceeded,
   WorkerThreads,
@@ -44,12 +45,13 @@ export const RUN_LIMITS: WorkerThreadsOptions = { cpuMsMax: 60_000, heapMiBMax: 
  * in the current thread could not be stopped.
  *
  * @param signal - Makes `runAll` return at once, with the outcomes that precede the first unfinished run.
- * @param probes - The situations to record.
+ * @param probes - The situations to record. Probes quote the separate modules, so the threads then load those.
  */
 export function workerPool(jobs: number, signal?: AbortSignal, probes: readonly Probe[] = []): WorkerPool {
   // A thread can load only compiled code, and tests may run this module from its source.
   if (jobs === 1 && import.meta.url.endsWith('.ts')) return inlinePool;
-  const threads = new WorkerThreads(new URL('./worker.js', import.meta.url), jobs, {
+  const separate = new URL('./worker.js', import.meta.url);
+  const threads = new WorkerThreads(probes.length > 0 ? separate : programUrl(separate), jobs, {
     ...RUN_LIMITS,
     workerData: probes,
   });

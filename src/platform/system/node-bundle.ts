@@ -1,4 +1,4 @@
-// Users load the bundle in `dist/bundle`, which is much faster to load than the separate modules from which it is made
+// The package has the bundle in `dist/bundle`. Only a clone also has the separate modules that the compiler writes
 // (docs/internals/decisions/0034-node-loads-a-bundle.md).
 
 import { existsSync } from 'node:fs';
@@ -20,9 +20,14 @@ export function installedRoot(): string | null {
   }
 }
 
+/** Returns whether this build has the separate modules. In the bundle too, `import.meta.url` names one of them. */
+export function hasSeparateModules(): boolean {
+  return existsSync(fileURLToPath(import.meta.url));
+}
+
 /**
  * Returns the bundle's file for a separate module that `tools/bundle/package-bundle.ts` lists as a program. Returns the
- * module itself if there is no such file, as in a mutated copy of the build, or in a deployment of selected files.
+ * module itself if there is no such file, as in a mutated copy of the build.
  */
 export function programUrl(separate: URL): URL {
   const [dist, file] = [join(packageRoot(), 'dist'), fileURLToPath(separate)];

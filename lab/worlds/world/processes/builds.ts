@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
@@ -16,14 +17,19 @@ try {
 }
 process.exit();`;
 
+/** The library as separate modules, and as the bundle. A mutated copy has only the first, and a package only the second. */
+const LIBRARY_FORMS = [
+  ['src/index.js', 'src/storage/index.js', 'src/transport/index.js'],
+  ['bundle/index.js', 'bundle/storage.js', 'bundle/transport.js'],
+] as const;
+
 /**
  * Returns the URLs of the modules that a replica process imports from `build`, the directory of a compiled
- * version of Kontiki.
+ * version of Kontiki. Returns none if the directory holds no build.
  */
 export function libraryFiles(build: string): string[] {
-  return ['index.js', 'storage/index.js', 'transport/index.js'].map(
-    (file) => pathToFileURL(join(build, 'src', file)).href,
-  );
+  const files = LIBRARY_FORMS.find(([main]) => existsSync(join(build, main))) ?? [];
+  return files.map((file) => pathToFileURL(join(build, file)).href);
 }
 
 /**

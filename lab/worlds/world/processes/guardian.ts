@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
+import { programUrl } from '../../../../src/platform/system/node-bundle.ts';
 
 /**
  * Starts a watchdog that removes a run's child processes and directory if this process dies, even by SIGKILL.
@@ -10,7 +11,7 @@ export class Guardian {
 
   /** @param directory - The directory to remove if this process dies before it has cleaned up. */
   constructor(directory: string) {
-    const program = fileURLToPath(new URL('./guardian-program.js', import.meta.url));
+    const program = fileURLToPath(programUrl(new URL('./guardian-program.js', import.meta.url)));
     // Detach the watchdog into its own session, so that it survives a Ctrl-C at the terminal.
     this.#process = spawn(process.execPath, [program, directory], {
       detached: true,

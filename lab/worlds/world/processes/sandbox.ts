@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Clock } from '../../../../src/platform/clock.ts';
+import { programUrl } from '../../../../src/platform/system/node-bundle.ts';
 import { nodeClock } from '../../../../src/platform/system/node-clock.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import { SandboxUnavailable } from '../../../../src/tooling/sandbox-unavailable.ts';
@@ -178,7 +179,7 @@ export class Sandbox {
   }
 
   async #startProxies(seed: number): Promise<string> {
-    const program = fileURLToPath(new URL('./proxies-program.js', import.meta.url));
+    const program = fileURLToPath(programUrl(new URL('./proxies-program.js', import.meta.url)));
     const proxies = fork(program, [String(seed)], {
       execArgv: [],
       detached: true,

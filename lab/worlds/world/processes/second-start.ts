@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
+import { programUrl } from '../../../../src/platform/system/node-bundle.ts';
 
 export const oneProcess = {
   name: 'one-process',
@@ -13,7 +14,7 @@ export const oneProcess = {
  * itself, because the replica's process may die at any moment and so release the lock.
  */
 export async function isLocked(storage: string): Promise<boolean> {
-  const program = fileURLToPath(new URL('./lock-program.js', import.meta.url));
+  const program = fileURLToPath(programUrl(new URL('./lock-program.js', import.meta.url)));
   const [code] = await once(spawn(process.execPath, [program, storage], { stdio: 'ignore' }), 'exit');
   return code === 0;
 }

@@ -26,7 +26,7 @@ it.each([
   ],
   [
     'run baseline --world processes --replica n2=/nowhere',
-    '--replica n2: found no build in /nowhere, expected a folder with dist/src/index.js',
+    '--replica n2: found no build in /nowhere, expected an installed package or a built clone of Kontiki',
   ],
   [
     'run baseline --world processes --jobs 2',
