@@ -34,6 +34,7 @@ function installAndRunPrograms() {
   const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
   console.log(`${seconds} s from npm install to the first replicated value`);
   runFurtherPrograms(first);
+  runCommands(first);
 }
 
 function runFurtherPrograms(folder) {
@@ -41,6 +42,16 @@ function runFurtherPrograms(folder) {
   expectIn(runPrograms(folder, 'Run a fault scenario'), 'PASSED');
   expectIn(runPrograms(folder, 'Test a property'), 'pass 1');
   runPrograms(folder, 'Use locks, keys, jobs and SQL');
+}
+
+/** Runs the commands that start other programs of the package, or copy its files. Each package manager packs by its own rules. */
+function runCommands(folder) {
+  runShell('test ! -e node_modules/kontiki/dist/src/index.js', folder);
+  expectIn(runShell('npx kontiki fuzz --seed 1 --runs 2 --jobs 2 --time 10m', folder).stdout, '2 runs');
+  writeFileSync(join(folder, 'short.yaml'), 'duration: 2s');
+  // Exit code 4 means that the machine was too busy for the time bounds, and that every other check held.
+  runShell('npx kontiki run short.yaml --world processes || [ $? = 4 ]', folder);
+  runShell('npx kontiki init template --template coordination && cd template && node --test', folder);
 }
 
 /** Saves the files of some sections of the README, runs the commands that it gives for them, and returns their output. */
@@ -160,6 +171,7 @@ function tryInstallation(name, install) {
   runShell(`npm init -y && ${install}`, folder);
   runPrograms(folder, ...FIRST_SECTIONS);
   runFurtherPrograms(folder);
+  runCommands(folder);
 }
 
 try {
