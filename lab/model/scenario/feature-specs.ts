@@ -160,6 +160,7 @@ export interface QueuesSpec {
   readonly commandBytes: number | undefined;
   readonly shortage: boolean;
   readonly deploys: boolean;
+  readonly restore: boolean;
 }
 
 /** The settings under `workload.placement`. See docs/internals/lab-features.md#placement. */

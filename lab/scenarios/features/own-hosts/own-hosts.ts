@@ -1,12 +1,16 @@
 import { OutcomeUnknown } from '../../../../src/common/errors.ts';
-import type { AnyGroupOptions } from '../../../../src/host/host-options.ts';
+import type { AnyGroupOptions, RaftHostOptions } from '../../../../src/host/host-options.ts';
 import { RaftHost } from '../../../../src/host/raft-host.ts';
 import type { RaftNode } from '../../../../src/node/raft-node.ts';
 import { type Heap, simulatedHeap } from '../../../../src/platform/heap.ts';
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
+import type { Index } from '../../../../src/raft/log/entry.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
+import { restorePrepared } from '../../../../src/storage/offline/restore-backup.ts';
+import { isExcused } from '../../../worlds/workload/excused-errors.ts';
 import { nodeSettings } from '../../../worlds/world/node-settings.ts';
 import type { SimulatedProcess } from '../../../worlds/world/simulated/engine/process.ts';
+import { SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';
 
@@ -16,6 +20,7 @@ export type HostedNode = RaftNode<unknown, unknown, unknown, unknown>;
 export interface OwnHostOptions {
   /** Default: the memory guard does not run. */
   readonly heap?: Heap;
+  readonly serveAdmin?: RaftHostOptions['serveAdmin'];
   readonly groups: (group: GroupId) => AnyGroupOptions;
 }
 
@@ -25,6 +30,8 @@ interface Running {
 }
 
 const POLL_US = 50_000;
+const BACKUP = '/own-hosts.backup';
+const RESTORED = '/restored';
 const addressOf = (id: NodeId): string => `${id}:7200`;
 
 /** Runs a host with a feature's own groups in a thread of each machine's process, beside the key-value replica. */
@@ -33,6 +40,7 @@ export class OwnHosts {
   readonly #run: SimulatedRun;
   readonly #name: string;
   readonly #running = new Map<NodeId, Running>();
+  #isRestored = false;
 
   /** @param name - Names the threads and the data directories. */
   constructor(run: SimulatedRun, name: string, groups: readonly GroupId[]) {
@@ -53,11 +61,53 @@ export class OwnHosts {
 
   /** Closes a host and opens it with other options, as a deploy does. Its process must not die meanwhile. */
   async restart(id: NodeId, optionsOf: (thread: SimulatedThread) => OwnHostOptions): Promise<void> {
-    while (!this.#running.has(id)) await this.#run.simulation.sleep(POLL_US);
-    const { host, thread } = this.#running.get(id) as Running;
-    this.#running.delete(id);
-    await thread.run(() => host.close());
-    this.#startOn(id, thread, optionsOf);
+    this.#startOn(id, await this.#stop(id), optionsOf);
+  }
+
+  /** Asks one member after another, until one returns a backup. */
+  async backUp(group: GroupId): Promise<Uint8Array> {
+    const { scenario, simulation } = this.#run;
+    for (;;)
+      for (const { id } of this.members)
+        try {
+          return await this.call(id, group, (node) => bytesOf(node.backup()));
+        } catch (error) {
+          // A member that has just started has applied nothing yet.
+          if (!isExcused(scenario, error, ['KONTIKI_BACKUP_FAILED'])) throw error;
+          await simulation.sleep(POLL_US);
+        }
+  }
+
+  /**
+   * Replaces the hosts of a single group by a new cluster at the same addresses. No process must die meanwhile.
+   *
+   * @param onRestored - Gets the index of the backup, while no host runs.
+   */
+  async restore(
+    backup: Uint8Array,
+    onRestored: (index: Index) => void,
+    optionsOf: (id: NodeId) => OwnHostOptions,
+  ): Promise<void> {
+    const { cluster, simulation } = this.#run;
+    const { members } = this;
+    const stopped = await Promise.all(members.map(async ({ id }) => ({ id, thread: await this.#stop(id) })));
+    // With one seed, every machine writes the directories of the same new cluster, so none needs copying.
+    const seed = simulation.random.stream('the restore').integer(1, 2 ** 31);
+    let index = 0;
+    for (const { id, thread } of stopped)
+      await thread.run(async () => {
+        const platform = {
+          ...cluster.machine(id).platformFor(thread),
+          random: SimulatedRandom.fromSeed(seed),
+        };
+        const file = await platform.disk.open(BACKUP, { create: true });
+        await file.append(backup);
+        await file.close();
+        ({ index } = (await restorePrepared({ backup: BACKUP, out: RESTORED, members, platform })).backup);
+      });
+    this.#isRestored = true;
+    onRestored(index);
+    for (const { id, thread } of stopped) this.#startOn(id, thread, () => optionsOf(id));
   }
 
   /** Calls a replica on its own thread. The call rejects if its process is down, or dies. */
@@ -78,6 +128,14 @@ export class OwnHosts {
 
   async close(): Promise<void> {
     for (const { host, thread } of this.#running.values()) await thread.run(() => host.close());
+  }
+
+  async #stop(id: NodeId): Promise<SimulatedThread> {
+    while (!this.#running.has(id)) await this.#run.simulation.sleep(POLL_US);
+    const { host, thread } = this.#running.get(id) as Running;
+    this.#running.delete(id);
+    await thread.run(() => host.close());
+    return thread;
   }
 
   #startOn(
@@ -101,10 +159,11 @@ export class OwnHosts {
       id,
       platform: { clock, random, ...(options.heap && { [simulatedHeap]: options.heap }) },
       storage: fileStorage({
-        directory: `/${this.#name}`,
+        directory: this.#isRestored ? `${RESTORED}/${id}` : `/${this.#name}`,
         platform: cluster.machine(id).platformFor(thread),
       }),
       transport: cluster.wiring.transport(thread, clock, id, addressOf(id)),
+      serveAdmin: options.serveAdmin,
       initialGroups: this.groups.map((name) => ({ name, members })),
       groups(group) {
         const own = options.groups(group);
@@ -121,6 +180,12 @@ export class OwnHosts {
       },
     });
   }
+}
+
+async function bytesOf(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+  const all: Uint8Array[] = [];
+  for await (const chunk of chunks) all.push(chunk);
+  return Buffer.concat(all);
 }
 
 const WORK_WITHIN_MS = 120_000;

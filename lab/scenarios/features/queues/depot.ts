@@ -1,8 +1,14 @@
 import { CommandRefused } from '../../../../src/common/errors.ts';
 import type { Tables } from '../../../../src/definition/declaration/db.ts';
-import { type AddOptions, type QueueOptions, queue } from '../../../../src/definition/declaration/queue.ts';
+import {
+  type AddOptions,
+  type Queue,
+  type QueueOptions,
+  queue,
+} from '../../../../src/definition/declaration/queue.ts';
 import { table } from '../../../../src/definition/declaration/tables.ts';
 import { defineStateMachine } from '../../../../src/definition/define.ts';
+import type { EndedTask } from '../../../../src/definition/replica/queues/ended-tasks.ts';
 
 export const QUEUE = 'tasks';
 
@@ -10,18 +16,38 @@ export const QUEUE = 'tasks';
 export interface Job {
   /** Unlike the id of a task, this number is never used again. */
   readonly serial: number;
-  /** Every attempt at a job that `fails` throws, and every attempt at one that `kills` ends its process. */
-  readonly kind: 'plain' | 'fails' | 'kills';
-  /** The simulation's time before which a delayed job must not be claimed. */
-  readonly notBeforeMs: number;
+  /** Every attempt at a job that `fails` throws, and every attempt at one that `kills` ends its process. One that `cancels` is deleted from outside, and hangs. */
+  readonly kind: 'plain' | 'fails' | 'kills' | 'cancels';
   readonly padding: string;
 }
 
-/** The record of one run of a handler, from which the checkers learn what an entry has done. */
+/** One call of a queue's method. A `put` changes the stored task, if there is one. */
+export type Step =
+  | { readonly do: 'add'; readonly job: Job; readonly options: AddOptions }
+  | {
+      readonly do: 'put';
+      readonly id: string;
+      readonly state?: 'waiting' | 'dead';
+      readonly delayMs?: number;
+    }
+  | { readonly do: 'delete'; readonly id: string }
+  | { readonly do: 'clear' }
+  | { readonly do: 'limit'; readonly group: string; readonly limit: number | undefined };
+
+/** The result of the command `change`. `ids` has the result of each `add`, at the position of its step. */
+export interface Changed {
+  readonly token: number;
+  readonly current: string | null;
+  readonly ids: readonly (string | null)[];
+}
+
+export const timedId = (serial: number): string => `t${serial}`;
+/** `taskEnded` may fail for the jobs with these serials. */
+export const isFlaky = (serial: number): boolean => serial % 4 === 0;
+
+/** The record of one run of a handler, from which the checkers learn that its writes were kept. */
 export type Act = { readonly token: number } & (
-  | { readonly kind: 'add'; readonly id: string; readonly serial: number }
-  | { readonly kind: 'cancel'; readonly id: string }
-  | { readonly kind: 'note' | 'finish'; readonly id: string; readonly claim: number }
+  | { readonly kind: 'ended'; readonly id: string; readonly serial: number; readonly outcome: string }
   | { readonly kind: 'take'; readonly lease: number | null; readonly expected: number }
   | { readonly kind: 'end'; readonly lease: number }
 );
@@ -66,36 +92,66 @@ export const depotWithoutQueue = defineStateMachine({
   leaseEnded,
 });
 
-/** Returns a definition with a queue, and with shards that leases own. */
-export function defineDepot(options: QueueOptions) {
-  const tables = { ...plainTables, [QUEUE]: queue<Job>(options) };
-  const add = (db: Tables<typeof tables>, job: Job, given: AddOptions, token: number): void =>
-    record(db, { kind: 'add', id: db.tasks.add(job, given), serial: job.serial, token });
+function take(tasks: Queue<Job>, step: Step, dateMs: number): string | null {
+  if (step.do === 'add') return tasks.add(step.job, step.options);
+  if (step.do === 'clear') tasks.clear();
+  else if (step.do === 'limit') tasks.setConcurrency(step.group, step.limit);
+  else if (step.do === 'delete') tasks.delete(step.id);
+  else {
+    const task = tasks.get(step.id);
+    if (task === undefined) return null;
+    const dueAt = step.delayMs === undefined ? task.dueAt : dateMs + step.delayMs;
+    tasks.put({ ...task, state: step.state ?? task.state, dueAt });
+  }
+  return null;
+}
+
+function currentIdOf(tasks: Queue<Job>): string | null {
+  try {
+    return tasks.current().id;
+  } catch (error) {
+    if (error instanceof CommandRefused) return null;
+    throw error;
+  }
+}
+
+/**
+ * Returns a definition with a queue, and with shards that leases own.
+ *
+ * @param failureOfEnd - Returns what the next flaky call of `taskEnded` throws, if anything. Without it, the definition has no `taskEnded`.
+ */
+export function defineDepot(options: QueueOptions, failureOfEnd: (() => Error | null) | undefined) {
+  function taskEnded(
+    db: PlainDb,
+    { task, outcome }: EndedTask<string, Job>,
+    { token }: { token: number },
+  ): void {
+    const { serial } = task.payload;
+    record(db, { kind: 'ended', id: task.id, serial, outcome, token });
+    const failure = isFlaky(serial) ? failureOfEnd?.() : null;
+    if (failure) throw failure;
+  }
   return defineStateMachine({
     replicate: 'writes',
-    tables,
+    tables: { ...plainTables, [QUEUE]: queue<Job>(options) },
     commands: {
       ...plainCommands,
-      add: (db, [job, given]: [Job, AddOptions], { token }) => add(db, job, given, token),
+      change: ({ tasks }, steps: readonly Step[], { token, stamp }): Changed => ({
+        token,
+        current: currentIdOf(tasks),
+        ids: steps.map((step) => take(tasks, step, stamp.time)),
+      }),
       addLater: (_db, [serial, delayMs]: [number, number], { timers }) =>
         timers.set('add', String(serial), delayMs),
-      cancel(db, id: string, { token }) {
-        db.tasks.delete(id);
-        record(db, { kind: 'cancel', id, token });
-      },
-      note: (db, claim: number, { token }) =>
-        record(db, { kind: 'note', id: db.tasks.current().id, claim, token }),
-      finish(db, claim: number, { token }) {
-        const { id } = db.tasks.current();
-        db.tasks.delete(id);
-        record(db, { kind: 'finish', id, claim, token });
-      },
     },
     timers: {
-      add: (db, serial, { token }) =>
-        add(db, { serial: Number(serial), kind: 'plain', notBeforeMs: 0, padding: '' }, {}, token),
+      add(db, name) {
+        const serial = Number(name);
+        db.tasks.add({ serial, kind: 'plain', padding: '' }, { id: timedId(serial) });
+      },
     },
     leaseEnded,
+    ...(failureOfEnd && { taskEnded }),
   });
 }
 

@@ -18,6 +18,9 @@ const queues = section({
   deploys: flag()
     .default(false)
     .describe('Until the faults end, some hosts start with code that lacks the queue.'),
+  restore: flag()
+    .default(false)
+    .describe('After the timeline, a backup replaces the cluster while the workers go on.'),
 })
   .refine(
     (given) => !given.shortage || given['command-size'] === undefined,
@@ -63,6 +66,7 @@ function generateAlone(random: SimulatedRandom): ScenarioDocument {
     { 'command-size': pick(random, ['1KiB', '4KiB']) },
   ]);
   const deploys = random.chance(200);
+  const restore = random.chance(250);
   return {
     name: 'queues',
     cluster: {
@@ -81,7 +85,12 @@ function generateAlone(random: SimulatedRandom): ScenarioDocument {
       clients: 1,
       'operations-per-second': 5,
       keys: 1,
-      queues: { workers: random.integer(1, 6), ...limit, ...(deploys && { deploys }) },
+      queues: {
+        workers: random.integer(1, 6),
+        ...limit,
+        ...(deploys && { deploys }),
+        ...(restore && { restore }),
+      },
     },
     duration: DURATION_MS / 1000,
     timeline: [

@@ -6,6 +6,7 @@ export interface Holder {
   isRunning(): boolean;
   /** Whether the process runs, and has not just resumed. None of its timers is overdue then. */
   isAwake(): boolean;
+  hasNeverPaused(): boolean;
 }
 
 /** An attempt or a lease, as the code that uses it sees it. */
@@ -26,8 +27,8 @@ export class Holdings {
   readonly #begun = new Set<string>();
   readonly #inUse = new Map<string, Holding>();
   readonly #released = new Set<string>();
-  /** The claims whose task a command has deleted, of which no signal can know. */
-  readonly #deleted = new Set<string>();
+  /** The time at which each claim was stopped from outside. */
+  readonly #stoppedAtMs = new Map<string, number>();
 
   constructor(verdicts: Verdicts) {
     this.#verdicts = verdicts;
@@ -42,12 +43,12 @@ export class Holdings {
     return { [Symbol.dispose]: () => void this.#inUse.delete(name) };
   }
 
-  isReleased(name: string): boolean {
-    return this.#released.has(name);
+  onStopped(name: string, nowMs: number): void {
+    this.#stoppedAtMs.set(name, nowMs);
   }
 
-  onDeleted(name: string): void {
-    this.#deleted.add(name);
+  stoppedAtMs(name: string): number | undefined {
+    return this.#stoppedAtMs.get(name);
   }
 
   onReleased(name: string): void {
@@ -73,13 +74,13 @@ export class Holdings {
     );
   }
 
-  /** Called when the fence has refused a call. */
+  /** Called when a call was refused, although the cluster has not ended its claim or lease. */
   onRefused(name: string): void {
     const holding = this.#inUse.get(name);
     if (holding === undefined) return;
     this.#verdicts.require(
       'fence-holds',
-      this.#released.has(name) || this.#deleted.has(name) || hasAborted(holding),
+      hasAborted(holding),
       () => `a call was refused, although ${name} lasts`,
     );
   }

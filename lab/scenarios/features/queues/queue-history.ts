@@ -1,140 +1,286 @@
+import { isDeepStrictEqual } from 'node:util';
+import { type Envelope, originOf } from '../../../../src/definition/base/envelope.ts';
 import type { TaskRow } from '../../../../src/definition/declaration/task-row.ts';
-import { decodeTask } from '../../../../src/definition/protocol/stored-task.ts';
+import type { Round, RoundAnswer } from '../../../../src/definition/protocol/queues.ts';
+import { LEASES_TABLE, type LeaseRow } from '../../../../src/definition/replica/leases/lease-table.ts';
 import type { Database } from '../../../../src/definition/tables/database.ts';
+import { decodeRow } from '../../../../src/definition/tables/row-reader.ts';
 import type { Encoded } from '../../../../src/definition/tables/row-writer.ts';
 import { PREFIX_END } from '../../../../src/definition/tables/sort-key.ts';
-import type { Index } from '../../../../src/raft/log/entry.ts';
+import type { Entry, Index } from '../../../../src/raft/log/entry.ts';
 import { hasFault } from '../../../model/scenario/fault-traits.ts';
 import type { SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
-import { type Act, type Job, QUEUE } from './depot.ts';
+import { type AppliedCall, AppliedCalls } from './applied-calls.ts';
+import { applyOperator, applyStep, type CallSetting } from './call-effects.ts';
+import { checkClaim } from './claim-checks.ts';
+import { type Act, type Changed, isFlaky, type Job, QUEUE, type Step, timedId } from './depot.ts';
 import { claimName, type Holdings, leaseName } from './holdings.ts';
-import type { Verdicts } from './verdicts.ts';
+import { describe, type ModelSettings, type ModelTask, type QueueState, TaskModel } from './task-model.ts';
+import type { CheckerName, Verdicts } from './verdicts.ts';
 
 type Task = TaskRow<Job>;
+type Leases = ReadonlyMap<number, LeaseRow>;
 
-const isLive = (task: Task | undefined): boolean => task !== undefined && task.state !== 'dead';
-const tokenOf = (task: Task | undefined): number | undefined =>
-  task?.state === 'running' ? task.claim?.[0] : undefined;
+/** All that a restore sets back. */
+interface Moment {
+  readonly queue: QueueState;
+  readonly leases: Leases;
+  readonly acts: number;
+}
 
-/** Judges what each committed entry does to the depot, when the first replica applies it. */
+const describeRow = (row: Task | undefined): string =>
+  describe(row && { ...row, group: row.group, serial: row.payload.serial });
+
+/** Repeats each committed call on a model when the first replica applies it, and compares the rows with the model's tasks. */
 export class QueueHistory {
-  /** The serials of the jobs whose work an attempt has done. */
-  readonly done = new Set<number>();
-  /** The leases that a holder was granted. */
-  readonly granted = new Set<number>();
-  tasks: ReadonlyMap<string, Task> = new Map();
+  readonly calls = new AppliedCalls();
+  readonly model: TaskModel;
+  rows: ReadonlyMap<string, Task> = new Map();
+  leases: Leases = new Map();
   readonly #run: SimulatedRun;
   readonly #verdicts: Verdicts;
   readonly #holdings: Holdings;
-  readonly #attemptsMax: number;
-  readonly #decoded = new Map<Encoded, Task>();
+  readonly #decoded = new Map<Encoded, unknown>();
+  /** The state after each entry, while a restore is still to come. */
+  #moments: Map<Index, Moment> | null;
   #index: Index = 0;
   #acts = 0;
   #highestToken = 0;
+  /** The tokens up to this one are those of a former cluster. */
+  #formerToken = 0;
+  /** The tokens of the current entry, and the tasks for which it has a report with a former token. */
+  #tokens: number[] = [];
+  readonly #lateReports = new Set<string>();
 
-  constructor(run: SimulatedRun, verdicts: Verdicts, holdings: Holdings, attemptsMax: number) {
+  constructor(run: SimulatedRun, verdicts: Verdicts, holdings: Holdings, settings: ModelSettings) {
     this.#run = run;
     this.#verdicts = verdicts;
     this.#holdings = holdings;
-    this.#attemptsMax = attemptsMax;
+    this.#moments = run.scenario.workload.queues?.restore ? new Map() : null;
+    this.model = new TaskModel(settings, {
+      onReleased: ({ id, token }) => holdings.onReleased(claimName(id, token)),
+      onStopped: ({ id, token }) => holdings.onStopped(claimName(id, token), run.cluster.nowMs),
+    });
   }
 
-  onApplied(index: Index, database: Database): void {
-    if (index <= this.#index) return;
+  leaseLasts(id: number | null | undefined): boolean {
+    return typeof id === 'number' && id > this.#formerToken && (this.leases.get(id)?.ttlMs ?? 0) > 0;
+  }
+
+  claimLasts(id: string, token: number): boolean {
+    return this.model.isRunning(id, token) && this.leaseLasts(this.model.state.tasks.get(id)?.claim?.lease);
+  }
+
+  onRestored(index: Index): void {
+    const moment = this.#moments?.get(index);
+    if (moment === undefined)
+      throw new Error(`the backup has the state at entry ${index}, which no replica has applied`);
+    ({ queue: this.model.state, leases: this.leases, acts: this.#acts } = moment);
+    this.#moments = null;
     this.#index = index;
-    const before = this.tasks;
-    this.tasks = this.#tasksIn(database);
+    this.#formerToken = this.#highestToken;
+  }
+
+  onApplied(entry: Entry, database: Database): void {
+    if (entry.index <= this.#index) return;
+    this.#index = entry.index;
+    this.#tokens = [];
+    this.#lateReports.clear();
+    this.rows = this.#rowsIn<Task>(database, QUEUE);
+    const earlierEnds = new Set(this.model.state.ends);
+    const call = this.calls.take(entry);
+    if (call !== undefined) this.#apply(call);
     const acts: Act[] = [];
     for (const store = database.store('acts'); this.#acts < (store?.size ?? 0); this.#acts += 1)
       acts.push(store?.get(this.#acts) as Act);
-    const tokens = acts.map(({ token }) => token);
-    for (const act of acts) this.#checkAct(act, before);
-    for (const task of before.values()) if (task !== this.tasks.get(task.id)) this.#checkChange(task, acts);
-    for (const task of this.tasks.values()) {
-      const token = tokenOf(task);
-      if (token === undefined || token === tokenOf(before.get(task.id))) continue;
-      tokens.push(token);
-      this.#checkClaim(task, before.get(task.id));
+    this.#onLeases(this.#rowsIn<LeaseRow>(database, LEASES_TABLE), acts);
+    this.model.settle();
+    for (const id of new Set([...this.rows.keys(), ...this.model.state.tasks.keys()])) this.#compare(id);
+    this.#checkEnds(acts, earlierEnds);
+    this.#checkTokens([...this.#tokens, ...acts.map(({ token }) => token)]);
+    this.#moments?.set(entry.index, { queue: this.model.copyState(), leases: this.leases, acts: this.#acts });
+  }
+
+  /** Reads the stored rows, because the replica's code may lack the queue. */
+  #rowsIn<Row extends { readonly id: unknown }>(database: Database, table: string): Map<Row['id'], Row> {
+    const stored = database.store(table)?.treeOf(undefined).values('', PREFIX_END) ?? [];
+    const rows = Array.from(
+      stored as Iterable<Encoded>,
+      (encoded) => this.#decoded.getOrInsertComputed(encoded, () => decodeRow(encoded)) as Row,
+    );
+    return new Map(rows.map((row) => [row.id, row]));
+  }
+
+  #apply({ cause, outcome, dateMs }: AppliedCall): void {
+    const { model, rows } = this;
+    const setting: CallSetting = { model, rows, dateMs, verdicts: this.#verdicts };
+    if (cause.kind === 'command') this.#checkFence(cause.call, outcome);
+    if (outcome[0] === 0) return;
+    if (cause.kind === 'operator') applyOperator(setting, cause.request, outcome[1]);
+    else if (cause.kind === 'command') this.#applyCommand(setting, cause.call, outcome[1]);
+    else if (cause.name.startsWith('add:')) {
+      const serial = Number(cause.name.slice('add:'.length));
+      model.add(timedId(serial), model.newAddition(serial, undefined, 0, dateMs));
     }
+  }
+
+  #applyCommand(setting: CallSetting, call: Envelope, result: unknown): void {
+    const [, name, input] = call;
+    if (name.startsWith(`${QUEUE}/`))
+      this.#applyRound(input as Round, result as RoundAnswer, name.slice(QUEUE.length + 1) || undefined);
+    if (name !== 'change') return;
+    const { token, current, ids } = result as Changed;
+    const ownId = originOf(call).task?.[1];
+    this.#tokens.push(token);
+    this.#verdicts.require(
+      'fence-holds',
+      current === (ownId ?? null),
+      () => `\`current\` has returned the task ${current} in a call through ${ownId ?? 'no task'}`,
+    );
+    for (const [at, step] of (input as Step[]).entries()) applyStep(setting, step, ids[at] as string, ownId);
+  }
+
+  #checkFence(call: Envelope, outcome: AppliedCall['outcome']): void {
+    const { lease, task } = originOf(call);
+    if (lease === undefined && task === undefined) return;
+    const [, id = '', token = 0] = task ?? [];
+    const hasLease = lease === undefined || this.leaseLasts(lease);
+    const lasts = hasLease && (task === undefined || this.claimLasts(id, token));
+    const name = hasLease && task !== undefined ? claimName(id, token) : leaseName(lease ?? null);
+    const isFenced = outcome[0] === 0 && /^(task|lease)-lost$/.test(Object(outcome[2]).reason);
+    const met = hasLease
+      ? `but met ${describe(this.model.state.tasks.get(id))}`
+      : 'although it does not last';
+    this.#verdicts.require(
+      'fence-holds',
+      lasts || outcome[0] === 0,
+      () => `${name} passed the fence, ${met}`,
+    );
+    this.#verdicts.require(
+      'fence-holds',
+      !lasts || !isFenced,
+      () => `a call was refused, although ${name} lasts`,
+    );
+  }
+
+  #applyRound(
+    [lease, , free, reports]: Round,
+    [dateMs, taken, rows]: RoundAnswer,
+    group: string | undefined,
+  ): void {
+    const { model } = this;
+    const verdicts = this.#verdicts;
+    for (const report of reports.slice(0, taken))
+      if (report[1] > this.#formerToken) model.report(report);
+      else this.#lateReports.add(report[0]);
+    const setting = { dateMs, group, areDatesSteady: !hasFault(this.#run.scenario, 'clock') };
+    const earlierTokens = this.#tokens.length;
+    for (const bytes of rows) {
+      const row = decodeRow(Buffer.from(bytes).toString('latin1') as Encoded) as Task;
+      const [id, token] = [row.id, row.claim?.[0] as number];
+      const task = model.state.tasks.get(id);
+      const describeClaim = (): string => `a worker got ${describeRow(row)} in place of ${describe(task)}`;
+      verdicts.require('adds-run', row.payload.serial === task?.serial, describeClaim);
+      // A repeated round returns its tasks again.
+      if (task === undefined || model.isRunning(id, token)) continue;
+      verdicts.require('attempts-counted', task.state === 'waiting', describeClaim);
+      checkClaim(verdicts, model, task, setting);
+      model.claim(task, { id, group: task.group, token, lease });
+      this.#tokens.push(token);
+    }
+    const count = this.#tokens.length - earlierTokens;
+    verdicts.require(
+      'limits-hold',
+      count <= free,
+      () => `a worker with ${free} free places got ${count} tasks`,
+    );
+  }
+
+  /** A lease with many tasks releases them in several entries, so the rows show which it has reached. */
+  #onLeases(leases: Leases, acts: readonly Act[]): void {
+    const { model, leases: before } = this;
+    this.leases = leases;
+    for (const id of leases.keys()) if (!before.has(id)) this.#tokens.push(id);
+    const gone = [...before.values()].filter(({ id, queue }) => queue === undefined && !leases.has(id));
+    const ended = acts.flatMap((act) => (act.kind === 'end' ? act.lease : []));
+    this.#verdicts.require(
+      'fence-holds',
+      isDeepStrictEqual(new Set(gone.map(({ id }) => id)), new Set(ended)) && gone.length === ended.length,
+      () => `\`leaseEnded\` ran for [${ended}] in the entry that ended [${gone.map(({ id }) => id)}]`,
+    );
+    for (const id of ended) this.#holdings.onReleased(leaseName(id));
+    for (const act of acts)
+      if (act.kind === 'take')
+        this.#verdicts.require(
+          'fence-holds',
+          act.lease === act.expected,
+          () => `a call through ${leaseName(act.expected)} has met ${leaseName(act.lease)}`,
+        );
+    const hasEnded = (lease: number | undefined): boolean => !leases.get(lease as number)?.ttlMs;
+    for (const { id, lease } of model.state.stopped.values()) if (hasEnded(lease)) model.endStoppedClaim(id);
+    for (const task of model.state.tasks.values())
+      if (
+        task.state === 'running' &&
+        hasEnded(task.claim?.lease) &&
+        this.rows.get(task.id)?.state !== 'running'
+      )
+        model.lose(task);
+  }
+
+  #compare(id: string): void {
+    const [row, task] = [this.rows.get(id), this.model.state.tasks.get(id)];
+    const require = (checker: CheckerName, holds: boolean, detail = ''): void =>
+      this.#verdicts.require(
+        this.#lateReports.has(id) ? 'claims-last' : checker,
+        holds,
+        () =>
+          `entry ${this.#index} has left ${describeRow(row)}, but the rules give ${describe(task)}${detail}`,
+      );
+    if (row === undefined || task === undefined) {
+      require(task?.isOwed === false ? 'tasks-kept' : 'adds-run', false);
+      return;
+    }
+    require('adds-run', row.payload.serial === task.serial && row.group === task.group);
+    require('attempts-counted', row.state === task.state && row.attempts === task.attempts);
+    if (hasDate(task))
+      require('dates-obeyed', row.dueAt ===
+        task.notBeforeMs, ` with a date ${task.notBeforeMs - row.dueAt} ms later`);
+  }
+
+  /** A call of `taskEnded` may follow its entry only if it has failed, or might not have fitted. */
+  #checkEnds(acts: readonly Act[], earlier: ReadonlySet<unknown>): void {
+    const { ends } = this.model.state;
+    for (const act of acts) {
+      if (act.kind !== 'ended') continue;
+      const { id, serial, outcome } = act;
+      const at = ends.findLastIndex((end) => isDeepStrictEqual(end, { id, serial, outcome }));
+      this.#verdicts.require(
+        'ends-reported',
+        at >= 0,
+        () =>
+          `\`taskEnded\` ran with '${outcome}' for the task ${id} (job ${serial}), which has no such end left`,
+      );
+      if (at >= 0) ends.splice(at, 1);
+    }
+    if (this.#run.scenario.workload.queues?.commandBytes !== undefined) return;
+    for (const end of ends)
+      this.#verdicts.require(
+        'ends-reported',
+        earlier.has(end) || isFlaky(end.serial),
+        () => `\`taskEnded\` did not run with '${end.outcome}' in the entry that ended the task ${end.id}`,
+      );
+  }
+
+  #checkTokens(tokens: readonly number[]): void {
     for (const token of tokens)
       this.#verdicts.require(
         'tokens-rise',
         token > this.#highestToken,
-        () => `entry ${index} has the token ${token}, but an earlier one had ${this.#highestToken}`,
+        () => `entry ${this.#index} has the token ${token}, but an earlier one had ${this.#highestToken}`,
       );
     this.#highestToken = Math.max(this.#highestToken, ...tokens);
   }
-
-  /** Reads the stored rows, because the replica's code may lack the queue. */
-  #tasksIn(database: Database): Map<string, Task> {
-    const rows = database.store(QUEUE)?.treeOf(undefined).values('', PREFIX_END) ?? [];
-    const tasks = Array.from(rows as Iterable<Encoded>, (encoded) =>
-      this.#decoded.getOrInsertComputed(encoded, () => decodeTask(encoded) as Task),
-    );
-    return new Map(tasks.map((task) => [task.id, task]));
-  }
-
-  #checkAct(act: Act, before: ReadonlyMap<string, Task>): void {
-    const verdicts = this.#verdicts;
-    if (act.kind === 'add') {
-      const task = this.tasks.get(act.id);
-      const isRight = isLive(task) && (task?.next ?? task)?.payload.serial === act.serial;
-      verdicts.require('tasks-kept', isRight, () => `adding job ${act.serial} has left ${describe(task)}`);
-    } else if (act.kind === 'note' || act.kind === 'finish')
-      verdicts.require(
-        'fence-holds',
-        tokenOf(before.get(act.id)) === act.claim,
-        () => `${claimName(act.id, act.claim)} passed the fence, but met ${describe(before.get(act.id))}`,
-      );
-    else if (act.kind === 'take' || act.kind === 'end') {
-      const name = leaseName(act.lease);
-      verdicts.require(
-        'fence-holds',
-        !this.#holdings.isReleased(name) && (act.kind === 'end' || act.lease === act.expected),
-        () => `${name} ${act.kind === 'end' ? 'ended twice' : 'passed the fence, although it does not last'}`,
-      );
-      if (act.kind === 'end') this.#holdings.onReleased(name);
-    }
-  }
-
-  #checkChange(before: Task, acts: readonly Act[]): void {
-    const { id, payload } = before;
-    const after = this.tasks.get(id);
-    const claim = claimName(id, tokenOf(before));
-    if (acts.some((act) => (act.kind === 'cancel' || act.kind === 'finish') && act.id === id)) {
-      this.#holdings.onDeleted(claim);
-      return;
-    }
-    if (after?.payload.serial !== payload.serial)
-      this.#verdicts.require(
-        'tasks-kept',
-        this.done.has(payload.serial) ||
-          (after !== undefined && (before.next !== undefined || acts.some(({ kind }) => kind === 'add'))),
-        () => `${describe(before)} is lost, because no attempt has done its work`,
-      );
-    else if (after.state === 'dead')
-      this.#verdicts.require(
-        'tasks-kept',
-        after.attempts >= this.#attemptsMax,
-        () => `${describe(after)} has died before its last attempt: ${after.error}`,
-      );
-    if (before.state === 'running' && tokenOf(after) !== tokenOf(before)) this.#holdings.onReleased(claim);
-  }
-
-  /** A round can report on a task and claim it again. A date has only whole milliseconds. */
-  #checkClaim(task: Task, before: Task | undefined): void {
-    const { scenario, cluster } = this.#run;
-    const isDue = cluster.nowMs + 1 >= task.payload.notBeforeMs || hasFault(scenario, 'clock');
-    this.#verdicts.require(
-      'tasks-kept',
-      isDue && before !== undefined && task.attempts <= this.#attemptsMax,
-      () => `${describe(before)} was claimed, although it is not due`,
-    );
-  }
 }
 
-export function describe(task: Task | undefined): string {
-  if (task === undefined) return 'no task';
-  const { id, state, payload, attempts, claim } = task;
-  return `the ${state} task ${id} (job ${payload.serial}, ${attempts} attempts, latest claim ${claim?.[0] ?? 'none'})`;
-}
+const hasDate = (task: ModelTask): task is ModelTask & { notBeforeMs: number } =>
+  task.state === 'waiting' && task.notBeforeMs !== null;

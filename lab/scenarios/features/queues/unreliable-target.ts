@@ -13,6 +13,9 @@ const DELAYS_MS = [5, 50, 400, 2500];
 /** A holder refuses its own late calls, so only a copy that the network has held up tests the leader's fence. */
 const ECHO_PER_MILLE = 400;
 const ECHO_MS_MAX = 800;
+/** An outage cuts a living process off, often for longer than its leases last. */
+const OUTAGE_PER_MILLE = 20;
+const OUTAGES_MS = [100, 400, 800];
 
 function isFenced(call: unknown): boolean {
   const { lease, task } = originOf(call as Envelope);
@@ -26,26 +29,47 @@ function isFenced(call: unknown): boolean {
 export function unreliableTarget(
   inner: CallTarget,
   { clock, random: parent }: SimulatedThread,
-  isHealed: () => boolean,
+  { isHealed, isClusterLost }: { isHealed(): boolean; isClusterLost(): boolean },
+  onProposal: (call: Envelope, answer: Promise<unknown>) => void,
 ): CallTarget {
   const random = parent.stream('answers');
   const perMille = pick(random, [0, 30, 150]);
+  let outageEndsAt = -Infinity;
+  const isCutOff = (): boolean => {
+    if (isHealed()) return false;
+    if (isClusterLost()) return true;
+    if (clock.now() >= outageEndsAt && random.chance(OUTAGE_PER_MILLE))
+      outageEndsAt = clock.now() + pick(random, OUTAGES_MS);
+    return clock.now() < outageEndsAt;
+  };
+  const propose: CallTarget['propose'] = async (call, options) => {
+    if (isCutOff()) {
+      await sleep(clock, random.integer(1, 50));
+      throw new OutcomeUnknown('the lab has dropped the call');
+    }
+    const sendLater = (delayMs: number): void =>
+      void sleep(clock, delayMs).then(() =>
+        inner.propose(call, { ...options, signal: undefined }).catch(ignore),
+      );
+    if (!isHealed() && isFenced(call) && random.chance(ECHO_PER_MILLE))
+      sendLater(random.integer(1, ECHO_MS_MAX));
+    if (isHealed() || !random.chance(perMille)) return inner.propose(call, options);
+    const fault = pick(random, ['late call', 'late answer', 'lost answer']);
+    if (fault === 'late call') sendLater(pick(random, DELAYS_MS));
+    else {
+      const answer = await inner.propose(call, options);
+      if (fault === 'late answer') return sleep(clock, pick(random, DELAYS_MS)).then(() => answer);
+    }
+    throw new OutcomeUnknown('the lab has dropped the answer');
+  };
   const target: CallTarget = {
-    async propose(call, options) {
-      const sendLater = (delayMs: number): void =>
-        void sleep(clock, delayMs).then(() =>
-          inner.propose(call, { ...options, signal: undefined }).catch(ignore),
-        );
-      if (!isHealed() && isFenced(call) && random.chance(ECHO_PER_MILLE))
-        sendLater(random.integer(1, ECHO_MS_MAX));
-      if (isHealed() || !random.chance(perMille)) return inner.propose(call, options);
-      const fault = pick(random, ['late call', 'late answer', 'lost answer']);
-      if (fault === 'late call') sendLater(pick(random, DELAYS_MS));
-      else {
-        const answer = await inner.propose(call, options);
-        if (fault === 'late answer') return sleep(clock, pick(random, DELAYS_MS)).then(() => answer);
-      }
-      throw new OutcomeUnknown('the lab has dropped the answer');
+    get clusterId() {
+      return inner.clusterId;
+    },
+    propose(call, options) {
+      const answer = propose(call, options);
+      onProposal(call as unknown as Envelope, answer);
+      return answer;
     },
     read: (call, options) => inner.read(call, options),
     subscribe: (stream, options) => inner.subscribe(stream, options),

@@ -2,6 +2,7 @@ import { Client } from '../../../../src/client/client.ts';
 import { clientSettings } from '../../../../src/client/options.ts';
 import type { CallTarget } from '../../../../src/definition/caller/call-target.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
+import { hasFault } from '../../../model/scenario/fault-traits.ts';
 import { isExcused } from '../../../worlds/workload/excused-errors.ts';
 import { SimulatedClock } from '../../../worlds/world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../../worlds/world/simulated/engine/process.ts';
@@ -12,9 +13,9 @@ import { pick } from '../../generators/families.ts';
 import type { OwnHosts } from '../own-hosts/own-hosts.ts';
 import { QUEUE } from './depot.ts';
 import { HolderProgram, type Shared } from './holder-program.ts';
+import { TASK_GROUPS } from './step-source.ts';
 
 export const GROUP = 'depot';
-export const TASK_GROUPS = ['a', 'a/b'];
 
 const RESTART = { fromUs: 10_000, toUs: 300_000 };
 const BETWEEN_FAULTS = { fromUs: 100_000, toUs: 3_000_000 };
@@ -47,7 +48,7 @@ export class WorkerProcesses {
     }
   }
 
-  /** Starts a process with a client, whose caller has these grants. Default: it has all rights. */
+  /** Starts a process for clients, whose caller has these grants. Default: it has all rights. */
   connect(name: string, random: SimulatedRandom, grants?: readonly string[]) {
     const { simulation, cluster } = this.#run;
     const { members } = this.#hosts;
@@ -66,19 +67,21 @@ export class WorkerProcesses {
       caller: grants && { name, grants, issuedAt: 0, expiresAt: null },
     });
     const platform = { clock, random: thread.random.stream('client'), dial };
-    const client = new Client(clientSettings({ members, group: GROUP, platform, requestTimeoutMs: 1000 }));
-    return { process, thread, client };
+    const options = { members, group: GROUP, platform, requestTimeoutMs: 1000 };
+    const newClient = () => new Client(clientSettings({ ...options, whenClusterChanges: 'follow' }));
+    return { process, thread, options, newClient };
   }
 
   /** A worker in a process of its own crashes and pauses, whatever the timeline says. */
   async #runAlone(number: number, group: string | undefined, random: SimulatedRandom): Promise<void> {
     const { simulation, cluster } = this.#run;
-    const grants = [group === undefined ? QUEUE : `${QUEUE}/${group}`, 'note', 'finish', 'take'];
-    const { process, thread, client } = this.connect(
+    const grants = [group === undefined ? QUEUE : `${QUEUE}/${group}`, 'change', 'take'];
+    const { process, thread, newClient } = this.connect(
       `worker${number}`,
       random,
       random.chance(500) ? grants.map((name) => `call:${name}`) : undefined,
     );
+    const client = newClient();
     let resumedAtMs = -1;
     const isRunning = (): boolean => process.state === 'running';
     const program = new HolderProgram(this.#shared, {
@@ -88,6 +91,7 @@ export class WorkerProcesses {
       group,
       isRunning,
       isAwake: () => isRunning() && cluster.nowMs > resumedAtMs + 1,
+      hasNeverPaused: () => resumedAtMs < 0,
       kill: () => process.kill(),
     });
     const strike = async (): Promise<void> => {
@@ -117,7 +121,17 @@ export class WorkerProcesses {
         const isRunning = (): boolean => thread.state === 'running';
         const isAwake = (): boolean =>
           isRunning() && faultTimes().every((atMs) => cluster.nowMs > atMs + WAKES_WITHIN_MS);
-        const holder = { name: thread.name, thread, target: node as CallTarget, group, isRunning, isAwake };
+        // A step of the date looks like a suspension.
+        const hasNeverPaused = (): boolean => !hasFault(scenario, 'pause', 'suspend', 'clock');
+        const holder = {
+          name: thread.name,
+          thread,
+          target: node as CallTarget,
+          group,
+          isRunning,
+          isAwake,
+          hasNeverPaused,
+        };
         return new HolderProgram(this.#shared, holder).run();
       });
     } catch (error) {
