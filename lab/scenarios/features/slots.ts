@@ -21,7 +21,7 @@ export const LENT_SLOTS: ReadonlyMap<number, Feature> = new Map([
   ...[2, 10, 23, 35].map((slot) => [slot, storageFeature] as const),
   [47, connectionsFeature],
   [5, callersFeature],
-  [40, queuesFeature],
+  ...[4, 18, 28, 36, 40].map((slot) => [slot, queuesFeature] as const),
 ]);
 /** These focuses get only the slots above. Each other one also owns a slot, which it uses when it is due. */
 export const WITHOUT_OWN_SLOT: readonly Feature[] = [
