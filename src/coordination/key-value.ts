@@ -175,7 +175,7 @@ export class KeyValueStore<Value> {
       this.#connection.origins.notePut(key, revision, pin.clusterId);
       return { revision, previous: null };
     } catch (error) {
-      throw wasForeign(error) ? foreignLease() : this.#onRefused(error, [leaseId], pin);
+      throw wasForeign(error) ? foreignLease() : await this.#onRefused(error, [leaseId], pin, options);
     }
   }
 
@@ -420,12 +420,12 @@ export class KeyValueStore<Value> {
     const answer =
       known.size > 1
         ? null
-        : await connection.propose(command, options, pin).catch((error: unknown) => {
+        : await connection.propose(command, options, pin).catch(async (error: unknown) => {
             if (wasForeign(error)) return null;
             const leases = [...command[2], ...command[3]].flatMap((step) =>
               step[0] === 'put' ? step[3] : [],
             );
-            throw this.#onRefused(error, leases, pin);
+            throw await this.#onRefused(error, leases, pin, options);
           });
     if (answer === null) {
       const current = known.size > 1 ? await connection.findCluster(options) : null;
@@ -451,15 +451,21 @@ export class KeyValueStore<Value> {
     else for (const { lease } of holds) this.#keeper.get(lease.id, lease.pin).catch(() => {});
   }
 
-  /** Returns the error. If it shows that the only lease of a write has ended, that lease ends here too. Of several, a read finds out. */
-  #onRefused(error: unknown, leases: readonly number[], pin: Pin): unknown {
+  /** Resolves with the error, once the lease that it concerns has ended here too. Of several leases, reads find out which one that is. */
+  async #onRefused(
+    error: unknown,
+    leases: readonly number[],
+    pin: Pin,
+    { signal, timeoutMs }: RequestOptions = {},
+  ): Promise<unknown> {
     if (!(error instanceof CoordinationRefused) || error.reason !== 'lease-not-found') return error;
-    const ids = new Set(leases.filter((id) => id !== 0));
-    for (const id of ids) {
-      const held = this.#keeper.find(id, pin);
-      if (ids.size === 1) held?.end('not-found');
-      else if (held) this.#keeper.get(id, held.pin).catch(() => {});
-    }
+    const ids = [...new Set(leases)].filter((id) => id !== 0);
+    const held = ids.flatMap((id) => this.#keeper.find(id, pin) ?? []);
+    if (ids.length === 1) held[0]?.end('not-found');
+    else
+      await Promise.allSettled(
+        held.map((lease) => this.#keeper.get(lease.id, lease.pin, { signal, timeoutMs })),
+      );
     return error;
   }
 

@@ -31,14 +31,16 @@ describe('hundreds of leases', () => {
   it('end over several turns on close, show as ended at once, and are revoked after the last signal', async () => {
     const { cluster, user, coordinator, grantMany } = await started();
     const leases = await grantMany();
-    const signals = leases.map(({ signal }) => signal);
+    // Asking a signal would abort it ahead of its turn.
+    let events = 0;
+    for (const { signal } of leases) signal.addEventListener('abort', () => (events += 1));
     const abortedAtRevocation: number[] = [];
     user.intercept = ([name], send) => {
-      if (name === 'revoke') abortedAtRevocation.push(abortedIn(signals));
+      if (name === 'revoke') abortedAtRevocation.push(events);
       return send();
     };
     const closing = coordinator.close();
-    expect(abortedIn(signals)).toBeLessThan(MANY / 2);
+    expect(events).toBeLessThan(MANY / 2);
     expect(leases.at(-1)?.signal.reason).toMatchObject({ reason: 'closed' });
     expect(leases.at(-2)?.remainingMs).toBe(0);
     await cluster.settle(closing);
