@@ -51,6 +51,9 @@ const FIXED: Readonly<Record<string, readonly string[]>> = {
   'ends a connection or a replica when it is exceeded, so a smaller value would break the promises of progress':
     [
       'admission:PENDING_HANDSHAKES_MAX',
+      'client-room:CLIENTS_SHARE',
+      'client-room:CLIENT_BYTES',
+      'client-room:OPERATORS_RESERVE',
       'errors:QUARANTINES_MAX',
       'inbound:UNREAD_BYTES_MAX',
       'silence-watch:BYTES_PER_MS_MIN',
