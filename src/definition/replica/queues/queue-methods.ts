@@ -15,7 +15,9 @@ export function add(table: TaskTable, payload: unknown, options: unknown = {}): 
   checkWritable(table, 'add');
   const stamp = table.parts.leader().newStamp();
   const { id, group, dueAt } = readOptions(table.store.name, options, stamp);
-  const order = Math.max((table.parts.running()?.index ?? 0) * ORDERS_PER_ENTRY, table.turns.orderMax) + 1;
+  const latest = Math.max((table.parts.running()?.index ?? 0) * ORDERS_PER_ENTRY, table.turns.orderMax);
+  // After some billions of entries, the orders are so large that adding one would not change them.
+  const order = latest + Math.max(1, latest * Number.EPSILON);
   table.add(id, { payload, group, addedAt: stamp.time, dueAt, order });
   return id;
 }

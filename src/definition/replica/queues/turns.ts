@@ -27,8 +27,8 @@ export type Picker = (maySuspect: boolean) => Candidate | undefined;
 
 /** The positions of this many changed groups take about a millisecond to compute. */
 const CHANGED_MAX = 256;
-/** Beyond this, adding one to an `order` may not change it. */
-const ORDER_MAX = 2 ** 52;
+/** No `add` reaches this `order`. A greater one comes from a `put`, and must not push later orders toward infinity. */
+const ORDER_MAX = 2 ** 80;
 
 /**
  * Lets the groups of a queue take turns, within their limits. The tasks without a group take turns as one more group.
