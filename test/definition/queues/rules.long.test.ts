@@ -130,6 +130,27 @@ describe('a claim lasts until its worker reports or its lease ends', () => {
     });
   });
 
+  it.each(['outside', 'the task'])(
+    'a success does not delete a row that %s has deleted and put back',
+    (caller) => {
+      const definition = office();
+      return play(definition, async ({ cluster, api, client, work }) => {
+        const [ended, seen] = [Promise.withResolvers(), []];
+        work(await client(), (task) => seen.push(task) && ended.promise);
+        await api.add([1, ID]);
+        await cluster.sleep(200);
+        const [row] = await api.tasks();
+        await (caller === 'outside' ? api : definition.bind(seen[0])).steps([
+          ['delete', 'a'],
+          ['put', { ...row, state: 'waiting', payload: 2 }],
+        ]);
+        ended.resolve();
+        await cluster.sleep(2000);
+        expect(seen.map(({ payload }) => payload)).toEqual([1, 2]);
+      });
+    },
+  );
+
   it.each(['is lost', 'has lost the answer with the claim'])(
     'the id is free again if the worker %s',
     (fault) =>

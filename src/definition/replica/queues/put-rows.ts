@@ -16,15 +16,17 @@ export function afterPut(
 ): TaskRow {
   if (stored?.state === 'running' && row.state === 'running' && String(stored.claim) === String(row.claim))
     return stored.next === undefined ? without(row, 'next') : { ...row, next: stored.next };
-  const task: TaskRow = row.state === 'running' ? { ...without(row, 'claim'), state: 'waiting' } : row;
-  if (stored !== undefined) return withWait(withEndedClaim(without(task, 'next')), stored, now);
+  const task: TaskRow = withEndedClaim(
+    row.state === 'running' ? { ...without(row, 'claim'), state: 'waiting' } : row,
+  );
+  if (stored !== undefined) return withWait(without(task, 'next'), stored, now);
   // An exported task may carry the `add` that was waiting for its attempt.
   const added = task.next === undefined ? task : afterAdd(task.id, task, task.next, settings.ordered);
   const isDatedOtherwise = added.state === 'waiting' && laneOf(added, settings.attemptsMax) !== DELAYED;
   return isDatedOtherwise && added.dueAt > now() ? { ...added, wait: 'date' } : added;
 }
 
-/** A late report would otherwise delete or revive the task that the row is meant to keep. */
+/** A late report would otherwise delete or revive the task that the row is meant to keep, also if that was deleted in between. */
 function withEndedClaim(task: TaskRow): TaskRow {
   const claim = claimOf(task);
   const rest = without(task, 'lost');
