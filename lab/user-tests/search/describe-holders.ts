@@ -41,7 +41,8 @@ function describeLeaseCall([action, given, queue]: readonly unknown[], print: Pr
   return queue ? `${queue}.work() [takes a lease]` : `lease(${print({ ttlMs: given })})`;
 }
 
-function describeReport([id, , outcome]: Report, print: Print): string {
+function describeReport([id, , outcome, unansweredRound]: Report, print: Print): string {
+  if (unansweredRound !== undefined) return 'reports that a claim got no answer';
   const ending = outcome === true ? 'has succeeded' : outcome === false ? 'is handed back' : 'has failed';
   return `reports that the task ${print(id)} ${ending}`;
 }

@@ -12,7 +12,12 @@ export interface QueueAddress {
 /** The input of a worker's only command, which reports on attempts and then claims up to `free` tasks. */
 export type Round = readonly [lease: number, round: number, free: number, reports: readonly Report[]];
 /** The outcome is true for a success, the message of a failure, or false for a task that is handed back without blame. */
-export type Report = readonly [id: string, token: number, outcome: boolean | string];
+export type Report = readonly [
+  id: string,
+  token: number,
+  outcome: boolean | string,
+  unansweredRound?: number,
+];
 /** `tasks` has the stored rows, so that the leader need not weigh their payloads. */
 export type RoundAnswer = readonly [dateMs: number, reportsTaken: number, tasks: readonly Uint8Array[]];
 /**
@@ -37,6 +42,12 @@ export function addressIn(name: string): QueueAddress | null {
   return { queue, group: group === '' ? undefined : group };
 }
 
+/**
+ * Hands back whatever a round has claimed whose answer never arrived. The lease stands in place of a token, which no claim has, so a leader
+ * of 0.13.0 ignores this report.
+ */
+export const unansweredReport = (lease: number, round: number): Report => ['-', lease, false, round];
+
 export const storedError = (message: string): string => message.slice(0, ERROR_LENGTH_MAX).toWellFormed();
 
 export function isRound(input: unknown): input is Round {
@@ -52,8 +63,11 @@ export function isRound(input: unknown): input is Round {
 }
 
 function isReport(report: unknown): boolean {
-  const [id, token, outcome] = Array.isArray(report) ? report : [];
+  const [id, token, outcome, round = 1] = Array.isArray(report) ? report : [];
   return (
-    isName(id) && Number.isSafeInteger(token) && (typeof outcome === 'boolean' || typeof outcome === 'string')
+    isName(id) &&
+    Number.isSafeInteger(token) &&
+    isIntegerIn(round, 1) &&
+    (typeof outcome === 'boolean' || typeof outcome === 'string')
   );
 }

@@ -213,6 +213,34 @@ describe('an attempt counts only if its task may be to blame', () => {
     }),
   );
 
+  it.each([
+    [1, 9000],
+    [1, 15_000],
+    [20, 15_000],
+  ])(
+    'a claim whose answer never arrives costs none of %i attempts, in an outage of %i ms',
+    (attemptsMax, outageMs) =>
+      play(office({ attemptsMax }), async ({ cluster, api, client, work }) => {
+        const target = await client();
+        const { attempts } = gated(work, target, { concurrency: 4 });
+        await cluster.sleep(200);
+        target.losesAnswer = ([, name]) => {
+          target.isCut = name === 'mail/';
+          return target.isCut;
+        };
+        await api.addMany([3]);
+        await cluster.sleep(200);
+        // These payloads fill the entry that hands them back, so the worker must repeat its report.
+        await api.steps(
+          (await api.tasks()).map((task) => ['put', { ...task, payload: 'x'.repeat(200_000) }]),
+        );
+        await cluster.sleep(outageMs);
+        Object.assign(target, { isCut: false, losesAnswer: () => false });
+        await cluster.sleep(8000);
+        expect(attempts.map(({ task }) => task.attempt)).toEqual([1, 1, 1]);
+      }),
+  );
+
   it('a task that has blocked its worker for the whole lease loses its attempt', () =>
     play(office({ attemptsMax: 1 }), async ({ cluster, api, client, work }) => {
       const target = await client();

@@ -16,6 +16,7 @@ import {
   type Round,
   type RoundAnswer,
   TASKS_PER_ROUND,
+  unansweredReport,
 } from '../../protocol/queues.ts';
 import { decodeTask } from '../../protocol/stored-task.ts';
 import type { CallTarget } from '../call-target.ts';
@@ -233,9 +234,10 @@ export class QueueWorker {
     return Math.min(free, TASKS_PER_ROUND);
   }
 
-  /** Repeats a round under its number until it has an answer, or the lease has ended. */
+  /** Repeats a round under its number until it has an answer. If the lease ends first, the next one hands back what the round has claimed. */
   async #runRound(lease: HeldLease, number: number): Promise<void> {
     const { signal } = lease;
+    let mayHaveClaimed = false;
     for (let failures = 0, sizeMax = TASKS_PER_ROUND; !lease.hasEnded; failures += 1) {
       const reports = this.#reports.first(sizeMax);
       // One report and one claim can be too large together, although each fits into an entry.
@@ -243,6 +245,7 @@ export class QueueWorker {
       const free = Math.min(this.#free, freeMax);
       const round: Round = [lease.id, number, free, reports];
       const sentAt = this.#clock.now();
+      mayHaveClaimed ||= free > 0;
       try {
         const [, taken, rows] = await this.#keeper.send<RoundAnswer>([ORIGINAL_FORMAT, this.#name, round], {
           signal,
@@ -260,6 +263,7 @@ export class QueueWorker {
         await sleep(this.#clock, backoffMs(RETRY, failures, this.#keeper.home.random), signal);
       }
     }
+    if (mayHaveClaimed) this.#reports.add(unansweredReport(lease.id, number));
   }
 
   #onRoundFailed(error: unknown, lease: HeldLease): void {

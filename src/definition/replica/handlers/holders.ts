@@ -133,6 +133,7 @@ export class Holders {
       token: this.tokens.of(meta),
       putLease,
       hasLease: this.#hasLease,
+      findLease: (id: number) => this.#leases.find(id, meta, origin),
       isOfCluster,
     };
     return this.#entryOf(this.queues.get(queue) as TaskTable, meta).round(input, caller);

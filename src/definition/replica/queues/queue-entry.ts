@@ -10,7 +10,7 @@ import {
   without,
 } from '../../declaration/task-row.ts';
 import { type Report, type Round, type RoundAnswer, storedError } from '../../protocol/queues.ts';
-import { decodeTask } from '../../protocol/stored-task.ts';
+import { decodeTask, glanceAtTask } from '../../protocol/stored-task.ts';
 import type { Encoded } from '../../tables/row-writer.ts';
 import type { LeaseRow } from '../leases/lease-table.ts';
 import { afterAdd } from './additions.ts';
@@ -33,6 +33,8 @@ export interface Caller {
   readonly token: number;
   putLease(lease: LeaseRow): void;
   hasLease(id: number): boolean;
+  /** Returns a lease that has not ended, if the caller may use it. */
+  findLease(id: number): LeaseRow | undefined;
   /** Returns false for a token from the data of a former cluster. */
   isOfCluster(token: number): boolean;
 }
@@ -46,6 +48,7 @@ export interface Caller {
  *
  * **Why a lost answer costs no attempt.** A worker repeats a round under its number until it has an answer. The lease records the latest
  * number, so only the first copy claims tasks, and every other copy returns them. Reports may be repeated, because each names its claim.
+ * If the worker loses its lease before it has the answer, it reports that round under its next lease.
  */
 export class QueueEntry {
   readonly #table: TaskTable;
@@ -72,7 +75,10 @@ export class QueueEntry {
       if (!caller.hasLease(other)) this.#endStoppedClaims(other);
     let taken = 0;
     for (; taken < reports.length && this.#bytesLeft > 0; taken += 1) {
-      this.#report(reports[taken] as Report, caller);
+      const report = reports[taken] as Report;
+      const [, formerLease, , unanswered] = report;
+      if (unanswered === undefined) this.#report(report, caller);
+      else if (!this.#handBackRound(formerLease, unanswered, caller)) break;
       this.#bytesLeft -= this.#settle();
     }
     const rows =
@@ -118,6 +124,22 @@ export class QueueEntry {
     const isLatest = claim?.token === token && claim.lease !== NO_LEASE;
     if (isLatest && (outcome === true || task.state === 'running')) this.#end(task, outcome);
     else if (task.lost === token && typeof outcome === 'boolean') this.#refund(task, isLatest);
+  }
+
+  /** No attempt has begun for the claims of this round. Returns false if some are left for another entry. */
+  #handBackRound(leaseId: number, round: number, caller: Caller): boolean {
+    const lease = caller.findLease(leaseId);
+    // A copy of that round may still be on its way, and must claim nothing.
+    if (lease !== undefined && (lease.round ?? 0) < round) caller.putLease({ ...lease, round });
+    const running = Array.from(this.#table.running(leaseId, round), (row) => glanceAtTask(row).id);
+    for (const id of [...running, ...this.#table.turns.lostClaims.idsOf(leaseId, round)]) {
+      if (this.#bytesLeft <= 0) return false;
+      const task = this.#table.get(id);
+      const claim = task && claimOf(task);
+      if (claim?.lease === leaseId) this.#report([id, claim.token, false], caller);
+      this.#bytesLeft -= this.#settle();
+    }
+    return true;
   }
 
   #end(task: TaskRow, outcome: Report[2]): void {

@@ -5,6 +5,7 @@ import { SLICE_LENGTH_MIN } from '../../tables/row-reader.ts';
 import { PREFIX_END, sortKey } from '../../tables/sort-key.ts';
 import type { Derived } from '../../tables/store.ts';
 import { Tree } from '../../tables/tree.ts';
+import { LostClaims } from './lost-claims.ts';
 
 /** A group can be in each of these lists, at the position of one number. */
 export const List = {
@@ -49,6 +50,7 @@ export class Standings implements Derived {
   orderMax = 0;
   /** The memory of the groups, and the unused reserves of the tasks. */
   memoryBytes = 0;
+  lostClaims = new LostClaims();
   #tree = new Tree();
   /** The number of groups in each list. Most lists are empty, and need no search. */
   #sizes = LISTS.map(() => 0);
@@ -56,6 +58,7 @@ export class Standings implements Derived {
   clone(): Standings {
     const copy = Object.assign(new Standings(), this);
     copy.changed = new Map(this.changed.entries().map(([group, standing]) => [group, { ...standing }]));
+    copy.lostClaims = this.lostClaims.clone();
     copy.#tree = this.#tree.clone();
     copy.#sizes = [...this.#sizes];
     return copy;

@@ -6,6 +6,7 @@ import type { Undo } from '../../tables/indexes.ts';
 import { Readers } from '../../tables/readers.ts';
 import { PREFIX_END } from '../../tables/sort-key.ts';
 import { type GroupLimits, WHOLE_QUEUE } from './group-limits.ts';
+import type { LostClaims } from './lost-claims.ts';
 import { unusedReserveOf } from './reserve.ts';
 import { List, type Positions, type Standing, Standings } from './standings.ts';
 import {
@@ -50,6 +51,10 @@ export class Turns {
 
   get orderMax(): number {
     return this.#standings.orderMax;
+  }
+
+  get lostClaims(): LostClaims {
+    return this.#standings.lostClaims;
   }
 
   /** Called on every replica, after the indexes have taken the write. */
@@ -192,6 +197,7 @@ export class Turns {
       this.#count(standings, to, 1);
     }
     if (from !== undefined) this.#count(standings, from, -1);
+    standings.lostClaims.replace(from, to);
   }
 
   #count(standings: Standings, task: TaskRow, sign: 1 | -1): void {
