@@ -23,7 +23,7 @@ const stopping = new AbortController();
 
 // Every server works on the queue. An email is retried if this throws or the server dies, so it is sent at least once.
 async function sendEmail({ id, payload }: Task<Email>): Promise<void> {
-  // Call your provider here, with the task's `id` as an idempotency key, and with its `signal`.
+  // Call your provider here, with the task's `id` as an idempotency key. Pass its `signal` too, because a shutdown waits for this function.
   console.log(`email ${id}: ${JSON.stringify(payload)}`);
 }
 desk.mail
