@@ -241,6 +241,35 @@ describe('an attempt counts only if its task may be to blame', () => {
       }),
   );
 
+  it.each([
+    ['the cluster', true, 'running'],
+    ['the cluster', false, 'dead'],
+    ['its provider', true, 'dead'],
+  ])(
+    'a task that times out while it waits for %s, with an outage (%s), ends up %s',
+    (what, hasOutage, state) => {
+      const definition = office({ attemptsMax: 1 });
+      return play(definition, async ({ cluster, api, client, work }) => {
+        const target = await client();
+        const { propose } = target;
+        const never = new Promise(() => {});
+        target.propose = (call, options) => (call[1] === 'finish' ? never : propose(call, options));
+        const run = async (task) => {
+          await definition.bind(task).note('begun');
+          await (what === 'the cluster' ? definition.bind(task).finish() : never);
+        };
+        work(target, run, { timeoutMs: 4000 });
+        await api.add([1, ID]);
+        await cluster.sleep(200);
+        target.isCut = hasOutage;
+        await cluster.sleep(4000);
+        target.isCut = false;
+        await cluster.sleep(2000);
+        expect(await api.tasks()).toMatchObject([{ state, attempts: 1 }]);
+      });
+    },
+  );
+
   it('a task that has blocked its worker for the whole lease loses its attempt', () =>
     play(office({ attemptsMax: 1 }), async ({ cluster, api, client, work }) => {
       const target = await client();

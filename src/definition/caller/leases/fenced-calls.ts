@@ -27,15 +27,17 @@ export function fenceOf(target: CallTarget): Fence | undefined {
  * them. Only that check makes them safe. The one here saves an entry, and covers the queries too.
  *
  * @param refusal - Returns null while the lease or the attempt lasts.
+ * @param observe - Gets the answer to each command and query that is sent, and passes it on.
  */
 export function fencedCalls(
   target: CallTarget,
   fence: Pick<Origin, 'lease' | 'task'>,
   refusal: () => Error | null,
+  observe = (answer: Promise<unknown>): Promise<unknown> => answer,
 ): FencedCalls {
   const unlessOver = (call: () => Promise<unknown>): Promise<unknown> => {
     const error = refusal();
-    return error === null ? call() : Promise.reject(error);
+    return error === null ? observe(call()) : Promise.reject(error);
   };
   const withFence = (call: Envelope): DefinedCall =>
     withOrigin(call, { ...originOf(call), ...fence }) as unknown as DefinedCall;

@@ -55,6 +55,8 @@ export class Attempt {
   /** Created when the handler first reads it, because a signal costs more than the rest of a task. */
   #checked: CheckedSignal | null = null;
   #interruption: { readonly kind: Interruption; readonly reason: unknown } | null = null;
+  /** The calls through this task that are in progress, or that no handler has answered. */
+  #unansweredCalls = 0;
   #isOver = false;
 
   constructor(row: TaskRow, lease: HeldLease, context: AttemptContext) {
@@ -108,8 +110,22 @@ export class Attempt {
         return signal();
       },
     };
-    const calls = fencedCalls(target, { task: [queue, id, this.token] }, refusal);
+    const calls = fencedCalls(target, { task: [queue, id, this.token] }, refusal, (answer) =>
+      this.#observe(answer),
+    );
     return markFenced(Object.assign(task, calls), { kind: 'task', target });
+  }
+
+  async #observe(answer: Promise<unknown>): Promise<unknown> {
+    this.#unansweredCalls += 1;
+    try {
+      const result = await answer;
+      this.#unansweredCalls -= 1;
+      return result;
+    } catch (error) {
+      if (!mayBeOutage(error)) this.#unansweredCalls -= 1;
+      throw error;
+    }
   }
 
   #signal(): AbortSignal {
@@ -129,11 +145,13 @@ export class Attempt {
 
   /** The attempt ends here even if its handler never does, so that a task that hangs frees its place. */
   #timeOut(): void {
+    this.lease.endIfLate();
+    const mayBeExcused = this.#unansweredCalls > 0 && !this.lease.wasBlocked;
     const message = `the attempt did not end within timeoutMs (${this.#context.timeoutMs} ms)`;
     const error = new DOMException(message, 'TimeoutError');
     // The listeners of the signal must find the attempt over.
     this.#context.onFailed(this.#row, error);
-    this.#end(message);
+    this.#end(message, mayBeExcused ? this.#beganAt : undefined);
     this.interrupt('late', error);
   }
 
