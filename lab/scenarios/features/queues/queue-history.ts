@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Envelope, originOf } from '../../../../src/definition/base/envelope.ts';
 import type { TaskRow } from '../../../../src/definition/declaration/task-row.ts';
-import type { Round, RoundAnswer } from '../../../../src/definition/protocol/queues.ts';
+import type { Report, Round, RoundAnswer } from '../../../../src/definition/protocol/queues.ts';
 import { LEASES_TABLE, type LeaseRow } from '../../../../src/definition/replica/leases/lease-table.ts';
 import type { Database } from '../../../../src/definition/tables/database.ts';
 import { decodeRow } from '../../../../src/definition/tables/row-reader.ts';
@@ -51,6 +51,8 @@ export class QueueHistory {
   /** The tokens of the current entry, and the tasks for which it has a report with a former token. */
   #tokens: number[] = [];
   readonly #lateReports = new Set<string>();
+  /** The key is a lease and the number of its round. */
+  readonly #roundTokens = new Map<string, number>();
 
   constructor(run: SimulatedRun, verdicts: Verdicts, holdings: Holdings, settings: ModelSettings) {
     this.#run = run;
@@ -164,15 +166,13 @@ export class QueueHistory {
   }
 
   #applyRound(
-    [lease, , free, reports]: Round,
+    [lease, round, free, reports]: Round,
     [dateMs, taken, rows]: RoundAnswer,
     group: string | undefined,
   ): void {
     const { model } = this;
     const verdicts = this.#verdicts;
-    for (const report of reports.slice(0, taken))
-      if (report[1] > this.#formerToken) model.report(report);
-      else this.#lateReports.add(report[0]);
+    this.#applyReports(reports, taken);
     const setting = { dateMs, group, areDatesSteady: !hasFault(this.#run.scenario, 'clock') };
     const earlierTokens = this.#tokens.length;
     for (const bytes of rows) {
@@ -187,6 +187,7 @@ export class QueueHistory {
       checkClaim(verdicts, model, task, setting);
       model.claim(task, { id, group: task.group, token, lease });
       this.#tokens.push(token);
+      this.#roundTokens.set(`${lease} ${round}`, token);
     }
     const count = this.#tokens.length - earlierTokens;
     verdicts.require(
@@ -194,6 +195,28 @@ export class QueueHistory {
       count <= free,
       () => `a worker with ${free} free places got ${count} tasks`,
     );
+  }
+
+  #applyReports(reports: readonly Report[], taken: number): void {
+    const { model } = this;
+    for (const report of reports.slice(0, taken))
+      if (report[1] <= this.#formerToken) this.#lateReports.add(report[0]);
+      else for (const one of this.#claimsIn(report)) model.report(one);
+    // An entry can fill up in the middle of a report on a whole round, so the rows show which tasks it has reached.
+    const begun = reports[taken];
+    if (begun?.[3] !== undefined)
+      for (const one of this.#claimsIn(begun))
+        if (this.rows.get(one[0])?.claim?.[0] !== one[1]) model.report(one);
+  }
+
+  /** The report of an unanswered round hands back each task whose latest claim is from that round. */
+  #claimsIn(report: Report): Report[] {
+    const [, lease, , round] = report;
+    if (round === undefined) return [report];
+    const token = this.#roundTokens.get(`${lease} ${round}`);
+    if (token === undefined) return [];
+    const claimed = this.model.state.tasks.values().filter(({ claim }) => claim?.token === token);
+    return Array.from(claimed, ({ id }) => [id, token, false]);
   }
 
   /** A lease with many tasks releases them in several entries, so the rows show which it has reached. */
