@@ -7,9 +7,9 @@ const HELD_PER_FREE_MAX = 9;
 /** A limit and its use, in any one unit. */
 export interface CallerUsage {
   readonly limit: number;
-  /** What everything together takes of the limit, including `held`. */
+  /** The part of the limit that all users take together, including `held`. */
   readonly used: number;
-  /** What the named caller takes. */
+  /** The part that the named caller takes. */
   readonly held: number;
 }
 

@@ -1,6 +1,6 @@
 import type { DefinitionStatus, NodeStatus } from '../../common/status/node-status.ts';
 
-/** It takes the place of a text, so that the status keeps its form, and `kontiki status` all of its notes. */
+/** This mark replaces a text, so that the status keeps its form, and `kontiki status` all of its notes. */
 const WITHHELD = '[needs admin:read]';
 
 /** Returns the status for the grant `admin:status`. The ids of tasks and timers are the application's data, and its errors may quote more. */

@@ -1,4 +1,4 @@
-// What the accepted calls of handlers and operators mean for the model.
+// Applies the accepted calls of handlers and operators to the model.
 
 import type { TaskRow } from '../../../../src/definition/declaration/task-row.ts';
 import type { ChangedTasks, ImportedBatch, TaskBatch } from '../../../../src/definition/protocol/admin.ts';

@@ -5,7 +5,7 @@ import type { Encoded } from '../../tables/row-writer.ts';
 import { sortKey } from '../../tables/sort-key.ts';
 import type { Store } from '../../tables/store.ts';
 
-/** What handlers and operators have set for one group. Each leaves the other's field alone. */
+/** The settings that handlers and operators have given one group. Each leaves the other's field alone. */
 export interface GroupRow {
   readonly group: string;
   readonly limit?: number;

@@ -9,7 +9,7 @@ export type TaskChange = (typeof TASK_STATES)[number] | 'failed';
 
 export type Death = Pick<TaskRow, 'id' | 'attempts' | 'error'>;
 
-/** What one entry has done to the tasks of one queue. */
+/** The changes that one entry has made to the tasks of one queue. */
 export interface QueueChanges {
   readonly queue: string;
   readonly counts: Readonly<Partial<Record<TaskChange, number>>>;

@@ -188,7 +188,7 @@ export class Turns {
     return (standing?.held ?? 0) + stopped.countIn(group) < limits.limitOf(group);
   }
 
-  /** It counts the new row first, so that a group whose only task changes keeps its turn. */
+  /** The new row is counted first, so that a group whose only task changes keeps its turn. */
   #replace(standings: Standings, from: TaskRow | undefined, to: TaskRow | undefined): void {
     if (to !== undefined) {
       const order = to.next?.order ?? to.order;

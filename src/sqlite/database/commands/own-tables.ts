@@ -9,7 +9,7 @@ const UNREADABLE = /^(kontiki_(records|lock)|sqlite_dbpage)$/;
 const UNWRITABLE = /^(kontiki_\w+|sqlite_dbpage)$/;
 const ANY_NAME = /kontiki_|sqlite_dbpage/i;
 
-/** What a table is used for if it is named next. In a `source`, it may also follow an opening parenthesis. */
+/** The use of a table that is named next. In a `source`, it may also follow an opening parenthesis. */
 type Place = 'source' | 'operand' | 'target' | null;
 
 const PLACE_AFTER: ReadonlyMap<string, Place> = new Map([
