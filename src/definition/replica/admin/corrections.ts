@@ -43,6 +43,8 @@ export function correctRow(tables: Tables, call: OperatorCall): void {
 
 /** An error in the function of a key or an index only means that the operator's row does not suit the table. */
 export function refusalOfCorrection(error: unknown, what = 'correction'): CommandRefused {
+  if (error instanceof InvalidOptions)
+    return new CommandRefused(error.problems.join('; ').toWellFormed(), { reason: 'invalid-value' });
   const isRefusal = error instanceof CommandRefused;
   const message = isRefusal ? error.message : `the table cannot take this ${what}: ${messageOf(error)}`;
   const { reason = 'invalid-value' } = Object(isRefusal && error.details);
