@@ -1,6 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { snapshotPolicy } from '../../src/index.ts';
+import { encodeReport, parseReport, REPORT_TOPIC } from '../../src/node/leadership/fitness-messages.ts';
+import { Negotiation } from '../../src/node/negotiation/negotiation.ts';
 import { incompressible } from '../../src/platform/bytes/incompressible.ts';
+import { Grade } from '../../src/raft/election/state.ts';
 import { Cluster } from './cluster.ts';
 
 const KIB = 1024;
@@ -192,6 +195,35 @@ describe('disks that another program fills to the last byte', () => {
       for (const undo of undos) undo();
       await cluster.sleep(2500 + 450 * round);
     }
+  });
+
+  it.each([
+    ['this release', false],
+    ['0.13.0', true],
+  ])('make a leader hand over once only its followers of %s have space again', async (_, isOld) => {
+    const { send } = Negotiation.prototype;
+    // An answer of 0.13.0 does not say that it follows a measurement. A full leader's own report is never that of an able member.
+    const sending = vi.spyOn(Negotiation.prototype, 'send').mockImplementation(function (
+      this: Negotiation,
+      to,
+      topic,
+      body,
+    ) {
+      const parsed = isOld && topic === REPORT_TOPIC ? parseReport(body) : null;
+      const isAble = parsed !== null && parsed.report.grade !== Grade.unable;
+      send.call(this, to, topic, isAble ? encodeReport(parsed.term, parsed.report) : body);
+    });
+    onTestFinished(() => sending.mockRestore());
+    const { cluster, leader, transfers, writeUntilRefused } = await preallocating();
+    cluster.world.machine(leader.id).device.fill(0);
+    const undos = cluster.followers.map(({ id }) => cluster.world.machine(id).device.fill(0));
+    await writeUntilRefused();
+    await cluster.sleep(2000);
+    expect(transfers).toEqual([]);
+    for (const undo of undos) undo();
+    await cluster.sleep(5000);
+    expect(transfers).toEqual(['its disk is nearly full']);
+    await cluster.settle(cluster.user(cluster.leader.id).coordinator.kv.put('flag', 2));
   });
 
   it('make a leader hand over at once if only its own is full', async () => {

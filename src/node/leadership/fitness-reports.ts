@@ -1,13 +1,13 @@
 import { backoffMs } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { compareFitness, FULLY_FIT, fitnessOf, gradeOf } from '../../raft/election/fitness.ts';
+import { compareFitness, FULLY_FIT, fitnessOf, gradeOf, reportOf } from '../../raft/election/fitness.ts';
 import { type FitnessReport, Grade } from '../../raft/election/state.ts';
 import { type MemberId, type NodeId, type ReplicaId, sameMember } from '../../raft/identity.ts';
 import type { Term } from '../../raft/log/entry.ts';
 import { isVoter, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration, selfIsVoter } from '../../raft/membership/membership.ts';
 import { isInContact } from '../../raft/replication/presence.ts';
-import type { Progress } from '../../raft/replication/progress.ts';
+import { type Progress, progressOf } from '../../raft/replication/progress.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { LocalFiles } from '../../storage/local-files.ts';
 import type { BootActions } from '../base/boot.ts';
@@ -49,8 +49,9 @@ interface FitnessParts {
  * `electionTimeoutMinMs`. Nothing here sets a timer, so a quiescent group stays quiescent.
  *
  * A storage measures its disk only when it writes, and a leader with a nearly full disk sends no more entries. Such a leader
- * therefore asks its followers to measure theirs before they answer (raft/election/stalled-leader.ts). It believes only such an
- * answer that a follower is able to lead, because any other report may have been sent before that follower's disk filled.
+ * therefore asks its followers to measure theirs before they answer (raft/election/stalled-leader.ts). It believes a follower's
+ * first report that it is able to lead only if that is such an answer, because any other may have been sent before the follower's disk
+ * filled. It believes all later reports, or a follower of 0.13.0, whose answers are not marked, could never say that it has space again.
  */
 export class FitnessReports implements BootService {
   readonly #state: RaftState;
@@ -119,9 +120,16 @@ export class FitnessReports implements BootService {
   }
 
   #onReport(from: ReplicaId, report: FitnessReport, hasMeasured: boolean): void {
-    if (this.#asksForSpace && !hasMeasured && report.grade !== Grade.unable) return;
+    if (this.#asksForSpace && !hasMeasured && report.grade !== Grade.unable && !this.#hasReported(from))
+      return;
     const { term } = this.#state.hardState;
     this.#parts.input((now, core) => core.fitnessReported(now, from, term, report, this.#backlog.mustStay));
+  }
+
+  /** The core forgets all reports when the leader's disk fills. */
+  #hasReported(follower: ReplicaId): boolean {
+    const progress = progressOf(this.#state, follower);
+    return progress !== undefined && reportOf(this.#state, progress) !== undefined;
   }
 
   #announceHeir(): void {
