@@ -1,6 +1,6 @@
 import { messageOf } from '../platform/thrown-value.ts';
 import { callerOfCredential } from '../transport/tcp/tls/credential.ts';
-import { aSecret, type Secret, secretsIn } from '../transport/tcp/tls/secret.ts';
+import { aSecret, holdsCredential, type Secret, secretsIn } from '../transport/tcp/tls/secret.ts';
 import type { Validity } from '../transport/tcp/tls/tls-expiry.ts';
 import { warnOnce } from './client-warning.ts';
 
@@ -30,6 +30,9 @@ export class ClientSecret {
       const value = this.#read();
       const [problem] = aSecret('secret', value);
       if (problem !== undefined) throw new Error(problem);
+      // Almost any long word passes for a secret, and so does a credential that is still encoded or has lost its beginning.
+      if (holdsCredential(this.#value) && !holdsCredential(value))
+        throw new Error('secret: expected a credential again, as `kontiki credential` prints it');
       this.#value = secretsIn(value).join();
       this.validity = validityOf(value);
     } catch (error) {

@@ -105,6 +105,24 @@ it('a client goes on with the renewed credential of its function, and keeps it i
   expect(warnings()).toEqual([expect.stringMatching(/keeps its previous credential.*one whole credential/)]);
 });
 
+it('a client keeps its credential if the renewed one is damaged so that it could pass for a secret', async () => {
+  const warnings = processWarnings();
+  const [first, renewed] = await Promise.all([100, 200].map((day) => expiringAt('mailer', day * DAY_MS)));
+  const unread = [btoa(renewed), `KONTIKI_SECRET=${renewed}`, renewed.slice(1), renewed];
+  const secret = new ClientSecret(first, () => unread.shift());
+  expect([secret.reload(), secret.reload(), secret.reload()]).toEqual([first, first, first]);
+  expect(secret.validity.validToMs).toBe(100 * DAY_MS);
+  expect(warnings()).toEqual([expect.stringMatching(/keeps its previous credential.*a credential again/)]);
+  expect(secret.reload()).toBe(renewed);
+});
+
+it("a client with the cluster's secret takes another secret, or a credential", async () => {
+  const values = [`${SECRET}x`, await expiringAt('mailer', 100 * DAY_MS)];
+  const unread = [...values];
+  const secret = new ClientSecret(SECRET, () => unread.shift());
+  expect([secret.reload(), secret.reload()]).toEqual(values);
+});
+
 it.each([
   [() => '', 'secret: it is empty'],
   [async () => SECRET, 'secret: expected a string'],
