@@ -14,11 +14,15 @@ data:
   KONTIKI_ENDPOINTS: app-0=app-0.members:7001,app-1=app-1.members:7001,app-2=app-2.members:7001
   KONTIKI_REVOKED_FILE: /revoked/callers
 ---
-# To revoke a credential, add its name below, and apply this file again. The members need no restart.
+# To revoke a credential, add its name below, and run this command. The members need no restart.
+# Without the selector, it would also undo `kubectl set image` and `kubectl scale`.
+#
+#   kubectl apply --filename kubernetes.yaml --selector list=revoked
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: revoked
+  labels: {list: revoked}
 data:
   callers: |
     # One revoked caller on each line, as NAME or NAME@DATE

@@ -85,6 +85,18 @@ it('the pods of the members mount the folder of their list of revoked callers, w
   expect(data.callers).toMatch(/^#.*\n$/);
 });
 
+it("the guide's command for a revocation applies only that list, so that it undoes no upgrade", () => {
+  const [command = '', label = '', value] =
+    /kubectl apply --filename kubernetes.yaml --selector (\w+)=(\w+)/.exec(
+      read('../../docs/guide/containers.md'),
+    ) ?? [];
+  const selected = objects.filter(
+    ({ metadata }) => value !== undefined && metadata.labels?.[label] === value,
+  );
+  expect(selected.map(({ metadata }) => metadata.name)).toEqual(['revoked']);
+  expect(read('kubernetes.yaml')).toContain(command);
+});
+
 it.each(['StatefulSet', 'Deployment'])('the pods of the %s are restricted and read-only', (kind) => {
   const securityContext = {
     allowPrivilegeEscalation: false,
