@@ -6,7 +6,7 @@ import { runNode, vitest } from './run-node.ts';
 
 interface Campaign {
   readonly description: string;
-  /** The arguments of Node.js for each step. The user's further arguments go to the first. */
+  /** The arguments of Node.js for each step. The user's further arguments select a part of the first, and then only that runs. */
   readonly steps: readonly (readonly string[])[];
   /** A program that the campaign needs besides Node.js. Such a campaign runs only when it is named. */
   readonly needs?: string;
@@ -104,8 +104,8 @@ async function main([name, ...options]: readonly string[]): Promise<number> {
   }
   for (const [one, { description, steps }] of chosen) {
     console.log(`== ${one}: ${description}`);
-    const [first = [], ...others] = steps;
-    for (const step of [[...first, ...options], ...others]) {
+    const [first = []] = steps;
+    for (const step of options.length > 0 ? [[...first, ...options]] : steps) {
       const code = await runNode(step);
       if (code !== 0) return code;
     }

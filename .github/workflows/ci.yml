@@ -36,7 +36,8 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        shard: [1, 2]
+        # Together, these are `npm run test:fuzzer`.
+        script: ['test:fuzzer -- --shard=1/2', 'test:fuzzer -- --shard=2/2', 'fuzz:found']
     runs-on: ubuntu-latest
     timeout-minutes: 70
     steps:
@@ -49,7 +50,7 @@ jobs:
           node-version: 26
           cache: npm
       - run: npm ci
-      - run: npm run test:fuzzer -- --shard=${{ matrix.shard }}/2
+      - run: npm run ${{ matrix.script }}
 
   test:
     strategy:

@@ -13,6 +13,16 @@ it('the scheduled workflow runs every campaign', () => {
   expect(jobs.campaign.strategy.matrix.name).toEqual(names);
 });
 
+it('`npm run test:fuzzer` passes its options to vitest, and then runs nothing else', () => {
+  const { scripts } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  // A nested `npm run campaign` would take the options for its own.
+  expect(scripts['test:fuzzer']).toBe(`${scripts.campaign} fuzzer`);
+  const { status, stdout } = run('dist/tools/campaign.js', 'fuzzer', '--help');
+  expect(stdout).toMatch(/^vitest\//m);
+  expect(stdout).not.toContain('with the mutant');
+  expect(status).toBe(0);
+});
+
 it.each([
   ['dist/tools/campaign.js etcd --help', 0, 'Usage: npm run campaign etcd -- [options]'],
   ['dist/tools/campaign.js sequel', 2, 'There is no campaign "sequel"'],
