@@ -1,4 +1,7 @@
-import { expect, it } from 'vitest';
+import { syncBuiltinESMExports } from 'node:module';
+import v8 from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { encodeMessage, MessageReader } from '../../src/platform/message-stream.ts';
 
 const messages = [
@@ -28,4 +31,18 @@ it('builds objects with numeric keys without room for the lower keys', () => {
   new MessageReader((message) => read.push(message)).push(bytes);
   expect(process.memoryUsage().heapUsed - before).toBeLessThan(50e6);
   expect(read[0]?.[19_999]).toEqual({ 1000: 1 });
+});
+
+it("returns arrays and objects of the caller's realm if V8 builds them in another, as under Jest", () => {
+  const spy = vi.spyOn(v8, 'deserialize').mockReturnValue(runInNewContext('[{ applied: ["a"] }]'));
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+  const read: { applied: string[] }[][] = [];
+  new MessageReader((message) => read.push(message)).push(encodeMessage([]));
+  const parts = [read[0], read[0]?.[0], read[0]?.[0]?.applied];
+  expect(parts.map((part) => part instanceof Object)).toEqual([true, true, true]);
+  expect(read).toEqual([[{ applied: ['a'] }]]);
 });

@@ -241,7 +241,7 @@ export class SqlClient {
   }
 
   #decode(results: readonly WireResult[]): ResultSet[] {
-    return [...results].map((result) => decodeResult(result, this.#options.intMode ?? 'number'));
+    return results.map((result) => decodeResult(result, this.#options.intMode ?? 'number'));
   }
 
   #assertOpen(): void {

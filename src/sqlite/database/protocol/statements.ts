@@ -167,14 +167,13 @@ function encodeValue(value: unknown): WireValue {
   throw new RangeError(`${value} is neither a finite number nor a 64-bit integer`);
 }
 
-/** The arrays are copied, because V8 deserializes them into Node's main realm, and a test runner such as Jest has its own. */
 export function decodeResult(
   [names, types, values, changes, rowid]: WireResult,
   intMode: IntMode,
 ): ResultSet {
-  const columns = [...names].map(fromWire) as string[];
+  const columns = names.map(fromWire) as string[];
   const numbered = columns.find((name) => prepareForKey({}, name));
-  const rows = [...values].map((cells) => {
+  const rows = values.map((cells) => {
     const row = Object.defineProperty({}, 'length', { value: cells.length }) as Row;
     if (numbered !== undefined) prepareForKey(row, numbered);
     for (const [at, cell] of cells.entries()) {
