@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import { Tree } from '../../../src/definition/tables/tree.ts';
 import { defineStateMachine, queue } from '../../../src/index.ts';
+import { lead, taskIn } from '../lone-leader.ts';
 import { LoneReplica } from '../lone-replica.ts';
-import { lead, taskIn } from './lone-leader.ts';
 
 const [CLAIMS, BATCH] = [200, 1000];
 /** `KONTIKI_RUNS=10` gives 100,000 groups, and a million paused tasks. */

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { goldenFile } from '../../golden-file.ts';
+import { DATE, hex, lead, taskIn } from '../lone-leader.ts';
 import { LoneReplica } from '../lone-replica.ts';
-import { DATE, hex, lead, taskIn } from './lone-leader.ts';
 import { office } from './office.ts';
 
 const start = () => LoneReplica.start(office({ attemptsMax: 1 }), 1);

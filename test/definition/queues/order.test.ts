@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { lead } from '../lone-leader.ts';
 import { LoneReplica } from '../lone-replica.ts';
-import { lead } from './lone-leader.ts';
 import { office } from './office.ts';
 
 it.each([0, 2 ** 32, 2 ** 33, 2 ** 45])(

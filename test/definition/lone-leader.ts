@@ -1,6 +1,6 @@
-import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
-import { decodeRow } from '../../../src/definition/tables/row-reader.ts';
-import { TimerTable } from '../../../src/node/time/timer-table.ts';
+import { msgpackCodec } from '../../src/common/codec/command-codec.ts';
+import { decodeRow } from '../../src/definition/tables/row-reader.ts';
+import { TimerTable } from '../../src/node/time/timer-table.ts';
 
 export const DATE = Date.UTC(2027, 0);
 const codec = msgpackCodec();
@@ -26,8 +26,8 @@ export function lead(replica, { clusterId = 'first', time = DATE, index = 0 } = 
   };
   return {
     entries,
-    call: (name, input, head: unknown = 3) =>
-      apply(draft.open('n1', codec.encode([head, name, input]), false)(index + entries.length)),
+    call: (name, input, head: unknown = 3, ...keyed) =>
+      apply(draft.open('n1', codec.encode([head, name, input, ...keyed]), false)(index + entries.length)),
     fire: (timer) => apply(draft.fire(timer, index + entries.length)),
   };
 }
