@@ -21,7 +21,7 @@ it.for([
   ['the previous release', 'a', 'a'],
   ['the previous release', 'a', 'b'],
   ['the previous release', 'b', 'a'],
-])(
+] as const)(
   'a worker of %s runs every task of a group whose running task was replaced under the leader %s, with %s as the next leader',
   async ([build, first, second], context) => {
     const previous = await loadPrevious(context);
@@ -32,12 +32,12 @@ it.for([
         await deploy(cluster, id, library, tenants(library));
       }
       await lead(cluster, first);
-      const begun = [];
-      const run = ({ payload }) => {
+      const begun: unknown[] = [];
+      const run = ({ payload }: { payload: unknown }) => {
         begun.push(payload);
         return cluster.sleep(payload === 'replaced' ? 3000 : 10);
       };
-      const startWorker = (library) => {
+      const startWorker = (library: Library) => {
         const client = library.connect({ members, platform: cluster.clientPlatform });
         const [app, closing] = [tenants(library).bind(client), new AbortController()];
         const working = app.jobs.work(run, { concurrency: 4, signal: closing.signal });

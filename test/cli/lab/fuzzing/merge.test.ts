@@ -85,7 +85,7 @@ describe('kontiki merge', () => {
     const { code, stdout, xml } = await merge(shard(3), shard(1), shard(2));
     expect(stdout).toBe(
       '3 of 3 shards, seed 7: 30 runs, 6 inconclusive, 3.000 s of virtual time, 0 kinds of violation; faults injected: 6 crash\n' +
-        '0 of 12 planned faults missed (0.0%); 0 of 0 situations reached, 0 in at least 1% of the runs\n',
+        '0 of 12 planned faults missed (0.0%)\n',
     );
     expect(xml).toContain('<testsuites tests="3" failures="0" time="1.500">');
     expect(code).toBe(0);
