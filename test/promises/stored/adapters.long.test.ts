@@ -1,21 +1,16 @@
 import { readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { SessionToken } from 'kontiki';
-import { expect, it, type TestContext } from 'vitest';
+import { expect, it } from 'vitest';
 import { connectSqlite, sqliteDriverName } from '../../../bench/support/sqlite-driver.ts';
 import { kontiki as runCommand } from '../../support/cli.ts';
 import { temporaryFolder } from '../../support/folders.ts';
 import { current, type Library, loadRelease } from '../libraries.ts';
 import { outcomesAfter, Recording } from '../recordings.ts';
-import { adapters, type Outcomes, type WorkloadName } from '../workloads.ts';
+import { adapters, type WorkloadName } from '../workloads.ts';
+import { expectSameReplay, type Replay } from './same-replay.ts';
 
 // 0.2.0 recorded the first formats of the SQLite and Level adapters, of coordination and of audit reports.
-
-interface Replay {
-  readonly outcomes: Outcomes;
-  /** The data, events, digest, versions and timers, and the answers that the sessions keep. */
-  readonly contents: object;
-}
 
 interface RecordedReplica extends Replay {
   readonly snapshotIndex: number;
@@ -44,14 +39,7 @@ async function replay(kontiki: Library, name: WorkloadName, from: 'snapshot' | '
   return replayIn(kontiki, name, folder);
 }
 
-/** Drivers differ in how they treat NUL in a string. With another one, the release itself shows what is expected. */
-async function expected(
-  context: TestContext,
-  name: WorkloadName,
-  from: 'snapshot' | 'state',
-): Promise<Replay> {
-  if (name === 'sqlite' && sqliteDriverName !== recorded.sqliteDriverName)
-    return replay(await loadRelease('0.2.0', context), name, from);
+function recordedReplay(name: WorkloadName, from: 'snapshot' | 'state'): Replay {
   const { contents, outcomes, snapshotIndex, stateIndex } = recorded.replicas[name];
   const start = (from === 'state' ? stateIndex : null) ?? snapshotIndex;
   return { contents, outcomes: outcomesAfter(outcomes, start) };
@@ -66,11 +54,13 @@ it.for([
 ] as const)(
   'the log of $name replays from its $from with the same results, refusals, events and digest',
   async ({ name, from }, context) => {
-    const before = await expected(context, name, from);
-    const now = await replay(current, name, from);
-    expect(Object.keys(before.outcomes).length).toBeGreaterThan(5);
-    expect(now.outcomes).toEqual(before.outcomes);
-    expect(now.contents).toMatchObject(before.contents);
+    const isAlike = name !== 'sqlite' || sqliteDriverName === recorded.sqliteDriverName;
+    const inRelease = async () => replay(await loadRelease('0.2.0', context), name, from);
+    await expectSameReplay(
+      await replay(current, name, from),
+      recordedReplay(name, from),
+      isAlike ? null : inRelease,
+    );
   },
 );
 

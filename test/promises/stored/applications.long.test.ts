@@ -9,22 +9,10 @@ import {
 import { nodeClock } from '../../../src/platform/system/node-clock.ts';
 import { closedLater, current, type Library, loadRelease } from '../libraries.ts';
 import { outcomesAfter, Recording } from '../recordings.ts';
-import {
-  type Outcomes,
-  openHosts,
-  openReplica,
-  readService,
-  startService,
-  withUtf8,
-  writeService,
-} from '../workloads.ts';
+import { openHosts, openReplica, readService, startService, withUtf8, writeService } from '../workloads.ts';
+import { expectSameReplay, type Replay } from './same-replay.ts';
 
 // Every release since 0.3.0 recorded the same applications: SQL, the SQLite adapter, coordination, a service and hosts.
-
-interface Replay {
-  readonly outcomes: Outcomes;
-  readonly contents: object;
-}
 
 type Name = 'database' | 'database-log' | 'sqlite' | 'coordination';
 type Start = 'state' | 'snapshot' | 'beginning';
@@ -64,15 +52,13 @@ describe.for(Recording.since('0.3.0', 'directories'))('$release', (recording) =>
   ] as const)(
     'the log of $name replays from its $from with the same results, refusals, data and digest',
     async ({ name, from }, context) => {
-      // Drivers differ in details. With another one, the release itself shows what is expected.
-      const before =
-        driver === recorded.driver || name === 'coordination'
-          ? recordedReplay(name, from)
-          : await replay(await loadRelease(recording.release, context), name, from);
-      const now = await replay(current, name, from);
-      expect(Object.keys(before.outcomes).length).toBeGreaterThan(5);
-      expect(now.outcomes).toEqual(before.outcomes);
-      expect(now.contents).toMatchObject(before.contents);
+      const isAlike = driver === recorded.driver || name === 'coordination';
+      const inRelease = async () => replay(await loadRelease(recording.release, context), name, from);
+      await expectSameReplay(
+        await replay(current, name, from),
+        recordedReplay(name, from),
+        isAlike ? null : inRelease,
+      );
     },
   );
 

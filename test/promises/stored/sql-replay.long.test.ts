@@ -9,6 +9,7 @@ import { temporaryFolder } from '../../support/folders.ts';
 import { closedLater, current, type Library, loadRelease } from '../libraries.ts';
 import { fixtures, outcomesAfter, Recording } from '../recordings.ts';
 import { openReplica } from '../workloads.ts';
+import { expectSameReplay } from './same-replay.ts';
 
 // The migrations of command format 2, and the commands that format 3 adds, replay as they first did.
 
@@ -92,11 +93,10 @@ it('a log with shared commits and refused writes replays with the same results, 
     closedLater(replica.node);
     return { contents: await replica.contents(), outcomes: replica.outcomes };
   };
-  // Drivers differ in details. With another one, the release itself shows what is expected.
-  const before =
-    driver === recorded.driver ? recorded.sharedCommits : await replay(await loadRelease('0.5.0', context));
-  const now = await replay(current);
-  expect(Object.keys(before.outcomes).length).toBeGreaterThan(5);
-  expect(now.outcomes).toEqual(before.outcomes);
-  expect(now.contents).toMatchObject(before.contents);
+  const inRelease = async () => replay(await loadRelease('0.5.0', context));
+  await expectSameReplay(
+    await replay(current),
+    recorded.sharedCommits,
+    driver === recorded.driver ? null : inRelease,
+  );
 });
