@@ -15,8 +15,10 @@ const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url
 const long = ['test/**/*.long.test.ts'];
 const longCore = shortGate.map((path) => (path.endsWith('/') ? `${path}**/*.long.test.ts` : path));
 /** Slow tests in which no call on real processes may time out. They run after the others, on an idle machine. */
-const longAlone = [
-  'test/promises/upgrade/processes.long.test.ts',
+const longAlone = ['test/promises/upgrade/processes.long.test.ts'];
+/** These are of the same kind, but only the full gate has time for them. */
+const restAlone = [
+  'test/definition/queues/ordered-processes.long.test.ts',
   'test/promises/upgrade/queues.long.test.ts',
   'test/promises/upgrade/secret.long.test.ts',
 ];
@@ -94,22 +96,16 @@ export default defineConfig({
         test: {
           name: 'long-core',
           include: longCore,
-          exclude: longAlone,
+          exclude: [...longAlone, ...restAlone],
           isolate: false,
           testTimeout,
           hookTimeout: testTimeout,
         },
       },
-      {
-        extends: true,
-        test: {
-          name: 'long-alone',
-          include: longAlone,
-          sequence: { groupOrder: 1 },
-          testTimeout,
-          hookTimeout: testTimeout,
-        },
-      },
+      ...Object.entries({ 'long-alone': longAlone, 'rest-alone': restAlone }).map(([name, include]) => ({
+        extends: true as const,
+        test: { name, include, sequence: { groupOrder: 1 }, testTimeout, hookTimeout: testTimeout },
+      })),
       {
         extends: true,
         test: {

@@ -1,6 +1,6 @@
 /**
- * How the paths begin of the slow tests that `.ci/run` runs. The other slow tests run in `.ci/run full`, and
- * `npm run test:long` runs both sets.
+ * How the paths begin of the slow tests that `.ci/run` runs, except for `restAlone` in vitest.config.ts. The others run in
+ * `.ci/run full` or `npm run test:fuzzer`.
  */
 export const shortGate: readonly string[] = [
   'test/raft/',
