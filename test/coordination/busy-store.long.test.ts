@@ -167,12 +167,10 @@ it('a coordinator ends hundreds of watches and leases in slices', async () => {
   await cluster.settle(Promise.all(watches.map((watch) => watch.ready())));
   const ends = watches.map((watch) => collect(watch).ended);
   const held = await cluster.settle(Promise.all(numbers(250).map(() => leases.grant())));
-  // Reading a lease's `signal` after `close` would end that lease at once.
-  const signals = held.map(({ signal }) => signal);
-  const open = () => [
-    cluster.leader.metrics().raft_subscriptions,
-    signals.filter(({ aborted }) => !aborted).length,
-  ];
+  // Asking a lease's signal after `close` would end that lease at once.
+  let living = held.length;
+  for (const { signal } of held) signal.addEventListener('abort', () => (living -= 1));
+  const open = () => [cluster.leader.metrics().raft_subscriptions, living];
   const closing = coordinator.close();
   expect(open()).toEqual([300 - 256, 250]);
   await cluster.settle(closing);
