@@ -16,8 +16,8 @@ it('a million records whose times are out of order are restored in slices, and e
   const written = newState();
   for (let at = 0; at < RECORDS; at += 1)
     written.calls.once(
-      { key: `k${at}`, hash: 0, keepMs: 1 + ((at * 7919) % KEEP_MS_MAX) },
-      null,
+      { name: 'save', key: `k${at}`, hash: 0, keepMs: 1 + ((at * 7919) % KEEP_MS_MAX) },
+      {},
       0,
       () => at,
       () => {},
