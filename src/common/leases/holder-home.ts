@@ -8,6 +8,8 @@ export interface HolderHome {
   readonly random: Random;
   /** Without a logger, problems become process warnings. */
   readonly logger?: PlainLogger | undefined;
+  /** The lab runs each task's function through this, because a retry would hide a failed assertion from the test. */
+  readonly runTask?: ((run: () => unknown) => unknown) | undefined;
   /** `close` calls these functions, which never reject. Only a service awaits them before it closes its clients. */
   readonly beforeClose?: Set<() => Promise<void>> | undefined;
 }
