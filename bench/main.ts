@@ -12,6 +12,7 @@ import { OPERATIONS, type Operation } from './distance/workload.ts';
 import { benchDistance } from './distance.ts';
 import { benchFidelity } from './fidelity.ts';
 import { benchGroups } from './groups.ts';
+import { benchHistories } from './histories.ts';
 import { benchInMemory } from './in-memory.ts';
 import { benchLadder } from './ladder.ts';
 import { benchLimits, LIMIT_CASE_NAMES } from './limits.ts';
@@ -54,6 +55,7 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
     await benchGroups(scratch, count ?? 1000);
     for (const each of count === undefined ? [1000, 10_000] : [count]) await benchManyGroups(each);
   },
+  histories: (calls = 1000) => benchHistories(calls),
   memory: () => benchMemory(),
   storage: () => benchStorage(scratch),
   sustained: (gigabytes = 10) => benchSustained(scratch, gigabytes),

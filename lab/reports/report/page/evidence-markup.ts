@@ -14,30 +14,44 @@ export function evidenceMarkup({ nonLinearizable, logs }: ViolationEvidence): st
 }
 
 function renderOperations(operations: readonly EvidenceOperation[]): string {
-  const ends = operations.flatMap(({ fromMs, toMs }) => [fromMs, toMs ?? fromMs]);
+  return barsMarkup(
+    'These operations are not linearizable: no order explains all responses, even though each may have taken effect at any time within its bar',
+    operations.map(({ client, fromMs, toMs, what }) => ({
+      from: fromMs,
+      to: toMs,
+      what: `client ${client} ${what}`,
+      when: `${formatMoment(fromMs)} to ${toMs === null ? 'no response' : formatMoment(toMs)}`,
+    })),
+  );
+}
+
+/** A call and its place on an axis. `to` is null if it has no response. */
+interface Bar {
+  readonly from: number;
+  readonly to: number | null;
+  readonly what: string;
+  readonly when: string;
+}
+
+/** Renders calls as bars on a shared axis. */
+export function barsMarkup(caption: string, bars: readonly Bar[]): string {
+  const ends = bars.flatMap(({ from, to }) => [from, to ?? from]);
   const first = ends.reduce((a, b) => Math.min(a, b));
   const width = Math.max(0.001, ends.reduce((a, b) => Math.max(a, b)) - first);
   // Use slightly less than the full width, so that a short bar at the very end is still visible.
-  const share = (ms: number): string => `${((99.5 * ms) / width).toFixed(2)}%`;
-  const rows = operations.map(({ client, fromMs, toMs, what }) => {
-    const until = toMs === null ? 'no response' : formatMoment(toMs);
+  const share = (length: number): string => `${((99.5 * length) / width).toFixed(2)}%`;
+  const rows = bars.map(({ from, to, what, when }) => {
     const bar = element('span', {
-      class: toMs === null ? 'bar open' : 'bar',
-      style: `left:${share(fromMs - first)};width:${share((toMs ?? first + width) - fromMs)}`,
+      class: to === null ? 'bar open' : 'bar',
+      style: `left:${share(from - first)};width:${share((to ?? first + width) - from)}`,
     });
-    const label = element(
-      'span',
-      {},
-      escapeHtml(`client ${client} ${what}`),
-      ' ',
-      element('small', {}, `${formatMoment(fromMs)} to ${until}`),
-    );
+    const label = element('span', {}, escapeHtml(what), ' ', element('small', {}, escapeHtml(when)));
     return element('li', {}, label, element('span', { class: 'track' }, bar));
   });
   return element(
     'figure',
     { class: 'operations' },
-    '<figcaption>These operations are not linearizable: no order explains all responses, even though each may have taken effect at any time within its bar</figcaption>',
+    element('figcaption', {}, escapeHtml(caption)),
     element('ol', {}, ...rows),
   );
 }

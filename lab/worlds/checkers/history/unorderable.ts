@@ -1,5 +1,6 @@
 import { describeOperation } from '../../workload/describe-operation.ts';
 import type { Operation } from '../../workload/history.ts';
+import { minimalSubset } from './minimal-subset.ts';
 import { registerHistory } from './register-history.ts';
 import { searchRegister } from './register-search.ts';
 
@@ -105,19 +106,11 @@ function smallestWithin(
   const kept = new Set(within);
   const relaxed = prefix.filter((operation) => !kept.has(operation));
   if (!isUnorderable(operations, untilSequence, relaxed)) return null;
-  let core = [...within];
   let searches = 0;
-  for (let size = Math.ceil(core.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-    const needed: Operation[] = [];
-    for (let from = 0; from < core.length; from += size) {
-      const part = core.slice(from, from + size);
-      searches += 1;
-      if (searches <= SEARCHES_MAX && isUnorderable(operations, untilSequence, [...relaxed, ...part])) {
-        relaxed.push(...part);
-      } else needed.push(...part);
-    }
-    core = needed;
-  }
+  const core = minimalSubset(within, (dropped) => {
+    searches += 1;
+    return searches <= SEARCHES_MAX && isUnorderable(operations, untilSequence, [...relaxed, ...dropped]);
+  });
   return toUnorderable(operations, core);
 }
 
