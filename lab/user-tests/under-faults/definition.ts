@@ -15,17 +15,38 @@ import type { AnyStateMachine, UnderFaultsOptions } from './options.ts';
 
 type AnyOptions = UnderFaultsOptions<AnyStateMachine>;
 
+interface Adaptation {
+  readonly needsCommands?: boolean;
+  /** Whether the commands include the calls of workers and of the holders of leases. */
+  readonly playsHolders?: boolean;
+  /** See `drawRoute`. */
+  readonly completed?: Set<string>;
+  /** Replaces the handlers of the definition. */
+  readonly adapt?: (plan: Plan) => Plan;
+}
+
+/** The options as the user gave them, and the set from which their routes learn the completed queues. */
+interface Routing {
+  readonly given: object;
+  readonly completed: Set<string>;
+}
+
 const generatorsKey = Symbol('generators');
+const routingKey = Symbol('routing');
 
 /**
  * Returns the options unchanged unless their `stateMachine` is a definition.
  *
- * @param playsHolders - Whether the commands include the calls of workers and of the holders of leases.
  * @throws InvalidOptions
  */
 export function withoutDefinition(
   given: object,
-  { needsCommands = true, playsHolders = true } = {},
+  {
+    needsCommands = true,
+    playsHolders = true,
+    completed = new Set(),
+    adapt = (plan) => plan,
+  }: Adaptation = {},
 ): AnyOptions {
   const options: Readonly<Record<string, unknown>> = Object(given);
   const plan = planOfDefinition(options.stateMachine);
@@ -54,9 +75,10 @@ export function withoutDefinition(
   return {
     ...others,
     [generatorsKey]: generators,
-    stateMachine: origins.watching(stateMachine as Definition, tested(plan)),
+    [routingKey]: { given, completed } satisfies Routing,
+    stateMachine: origins.watching(stateMachine as Definition, tested(adapt(plan))),
     previous: deployed && origins.watching(previous as Definition, tested(deployed)),
-    commands: isRouted ? new RoutedCalls(calls, plan, origins.isRead) : calls,
+    commands: isRouted ? new RoutedCalls(calls, plan, completed, origins.isRead) : calls,
     queries: queries === undefined ? undefined : generators.callsOf('queries', queries as object),
     invariant:
       typeof invariant === 'function'
@@ -69,6 +91,11 @@ export function withoutDefinition(
 /** Returns a definition's generators, given the options that `withoutDefinition` has returned. */
 export function generatorsOf(options: object): CallGenerators | undefined {
   return Reflect.get(options, generatorsKey);
+}
+
+/** Returns undefined unless `withoutDefinition` has made these options from a definition. */
+export function routingOf(options: object): Routing | undefined {
+  return Reflect.get(options, routingKey);
 }
 
 function modeProblems(plan: Plan, deployed: Plan): string[] {

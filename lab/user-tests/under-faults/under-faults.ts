@@ -21,6 +21,7 @@ import {
 import { RESTARTING } from './cluster/generate-faults.ts';
 import type { ScenarioPlayOptions } from './cluster/scenario-play.ts';
 import { type ClusterSearch, generateTrial, shrinkTrial, shrunkBy } from './cluster/search-clusters.ts';
+import { learnCompletedQueues } from './completed-queues.ts';
 import { generatorsOf, withoutDefinition } from './definition.ts';
 import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
 import { type Fault, StateMachineAtFault } from './fault.ts';
@@ -124,6 +125,7 @@ async function withTrials<Result>(
   const subject = new Subject(options);
   return withSandbox([observeSources], async () => {
     try {
+      await learnCompletedQueues(options);
       return await work(new Trials(subject, options, new Budget(options, limits)));
     } finally {
       await subject.releaseAll();

@@ -59,6 +59,16 @@ it('a correct definition with a queue and leases passes without further options'
   expect(report.warnings).toBeUndefined();
 });
 
+it('a command may complete its task in a helper', async () => {
+  const complete = (tasks) => {
+    const task = tasks.current();
+    tasks.delete(task.id);
+    return task;
+  };
+  const ship = (db) => void db.parcels.put({ id: complete(db.shipping).payload });
+  await underFaults({ stateMachine: shop({ commands: { ship } }), ...options, seed: 1, runs: 1 });
+});
+
 describe.each(['long', 'cluster'])('in the cases of the kind %s', (kind) => {
   it('tasks are claimed, succeed, fail and die, and leases end', async () => {
     const seen = new Set();

@@ -67,18 +67,28 @@ class RoutedCall extends DeferredCall {
 export class RoutedCalls extends fc.Arbitrary<unknown> {
   readonly #commands: fc.Arbitrary<unknown>;
   readonly #plan: Plan;
+  readonly #completed: ReadonlySet<string>;
   readonly #showsOrigin: () => boolean;
 
-  constructor(commands: fc.Arbitrary<unknown>, plan: Plan, showsOrigin: () => boolean) {
+  constructor(
+    commands: fc.Arbitrary<unknown>,
+    plan: Plan,
+    completed: ReadonlySet<string>,
+    showsOrigin: () => boolean,
+  ) {
     super();
     this.#commands = commands;
     this.#plan = plan;
+    this.#completed = completed;
     this.#showsOrigin = showsOrigin;
   }
 
   generate(source: fc.Random, biasFactor: number | undefined): fc.Value<unknown> {
     const random = SimulatedRandom.fromSeed(source.clone().nextInt(0, 2 ** 31 - 1)).stream('route');
-    return this.#routed(this.#commands.generate(source, biasFactor), drawRoute(this.#plan, random));
+    return this.#routed(
+      this.#commands.generate(source, biasFactor),
+      drawRoute(this.#plan, this.#completed, random),
+    );
   }
 
   canShrinkWithoutContext(value: unknown): value is unknown {

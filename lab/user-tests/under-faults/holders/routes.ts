@@ -28,8 +28,12 @@ const DIRECT_PER_MILLE = 350;
 export const hasHolders = ({ queues, leaseEnded }: Plan): boolean =>
   queues.size > 0 || leaseEnded !== undefined;
 
-/** Returns null for a command that is called directly. */
-export function drawRoute(plan: Plan, random: SimulatedRandom): Route | null {
+/**
+ * Returns null for a command that is called directly.
+ *
+ * @param completed - The queues whose tasks a command completes. Their workers return only after that, and an invariant may rely on it.
+ */
+export function drawRoute(plan: Plan, completed: ReadonlySet<string>, random: SimulatedRandom): Route | null {
   if (random.chance(DIRECT_PER_MILLE)) return null;
   const choice = random.integer(0, 2 ** 20);
   const leasesPerMille = plan.leaseEnded === undefined ? 150 : 400;
@@ -37,18 +41,8 @@ export function drawRoute(plan: Plan, random: SimulatedRandom): Route | null {
     return { kind: pick(random, OF_LEASES), choice };
   const [kind, queue] = [pick(random, OF_TASKS), pick(random, [...plan.queues.keys()])];
   return {
-    kind: kind === 'succeeds' && isCompletedByCommand(plan, queue) ? 'through a task' : kind,
+    kind: kind === 'succeeds' && completed.has(queue) ? 'through a task' : kind,
     queue,
     choice,
   };
-}
-
-/**
- * If a command completes the tasks of a queue, its workers return only after that, and an invariant may rely on it. The text
- * decides this, because a replay runs one case alone, and so cannot learn it from earlier calls.
- */
-function isCompletedByCommand({ options }: Plan, queue: string): boolean {
-  return Object.values(options.commands ?? {}).some((handler) =>
-    ['current', 'delete'].every((method) => String(handler).includes(`${queue}.${method}(`)),
-  );
 }
