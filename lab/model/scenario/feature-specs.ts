@@ -243,5 +243,9 @@ export interface RequestCourse {
   readonly answer?: string | number;
   /** Whether the status and the headers arrive, and only the reading of the body fails. */
   readonly isInBody?: boolean;
+  /** Whether the caller waits until it aborts the request. */
+  readonly isNeverAnswered?: boolean;
+  /** Whether the later requests to the same destination take up to `answerAfterMs` too, as long as the fault lasts. */
+  readonly isLasting?: boolean;
   readonly answerAfterMs?: number;
 }

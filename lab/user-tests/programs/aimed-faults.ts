@@ -117,6 +117,7 @@ function requestVariantOf({ name, variant }: PlannedFault, call: Call | null): R
 function isDue({ kind, trigger }: PlannedFault, call: Call, edge: Edge, nowMs: number): boolean {
   if ('atMs' in trigger || trigger.site !== call.site || trigger.edge !== edge) return false;
   if (trigger.ordinal > call.ordinal || nowMs < (trigger.fromMs ?? 0)) return false;
+  if (trigger.marks?.some((mark) => !call.marks?.includes(mark))) return false;
   if (isRequestFault(kind) && isInJobRetry(call)) return false;
   if (hitsAnswer(kind, edge) && !wasAnswered(call)) return false;
   return (

@@ -1,11 +1,12 @@
 import { LEASE_CALL } from '../../../src/definition/protocol/leases.ts';
-import { addressIn } from '../../../src/definition/protocol/queues.ts';
+import { addressIn, type RoundAnswer } from '../../../src/definition/protocol/queues.ts';
 import { messageOf } from '../../../src/platform/thrown-value.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { ServiceGroup } from '../../../src/service/options.ts';
-import { formatCounted } from '../../../src/tooling/quantities.ts';
+import { formatCounted, formatMoment } from '../../../src/tooling/quantities.ts';
 import { inspectContent } from '../../support/revealed.ts';
 import { ownLineOf } from '../sandbox/call-site.ts';
+import { describeClaims } from '../search/describe-tasks.ts';
 import { printBriefly } from '../search/print.ts';
 import { classesNamed, classesOfError, classesOfResult, type OutcomeClasses } from './outcome-classes.ts';
 import { mayHaveArrived } from './outside/network-errors.ts';
@@ -18,6 +19,16 @@ export interface Invocation {
   readonly shape: string;
   /** Equal for the calls from one place in the code. Faults aim at sites. */
   readonly site: string;
+  /** For a `fetch`, the result of `routesOf`. */
+  readonly routes?: readonly string[];
+  /** The properties by which a fault can choose among the calls of a site, such as a route or `FIRST_CALL`. */
+  readonly marks?: readonly string[];
+  /** Set for a call that Kontiki makes by itself, and whose outcome the application never sees. */
+  readonly own?: 'round' | 'renewal' | 'other' | undefined;
+  /** Whether the call is a read that a follower may answer from its own state. */
+  readonly mayBeStale?: boolean;
+  /** The signal with which the caller can abort the call. */
+  readonly signal?: AbortSignal | undefined;
   /** The name of a definition's command or query. */
   readonly handler?: string;
   /** The keys, tables or URLs that the call touches. */
@@ -50,6 +61,13 @@ export interface Call extends Invocation {
     readonly atMs: number;
   } | null;
 }
+
+/** These marks say whether the same task or callback, or else the same process, has called the site before. */
+export const [FIRST_CALL, LATER_CALL] = ['first', 'later'];
+/** The mark of a queue's round that reports on an attempt. */
+export const REPORTS = 'reports';
+/** The outcome of a queue's round that has claimed a task. */
+export const CLAIMED = classesNamed('claimed');
 
 const TEXT_LENGTH_MAX = 70;
 
@@ -106,14 +124,15 @@ function describeAnswer({ shape, role, handler }: Call, result: unknown): string
       ? `threw CommandRefused: ${brief(result[1])}`
       : `returned ${printBriefly(result[1])}`;
   if (handler === LEASE_CALL) return 'returned';
-  if (addressIn(handler) !== null) return `returned ${formatCounted(result[2].length, 'task')}`;
+  if (addressIn(handler) !== null) return describeClaims(result as unknown as RoundAnswer);
   return `returned ${printBriefly(result)}`;
 }
 
 function classify(
-  { role, shape, handler }: Call,
+  { role, shape, handler, own }: Call,
   result: unknown,
 ): { kind: 'ok' | 'failed'; classes: OutcomeClasses } {
+  if (own === 'round' && Object(result)[2]?.length > 0) return { kind: 'ok', classes: CLAIMED };
   // A definition's query answers with an `Outcome`, which can hold a refusal.
   const isWrapped = handler !== undefined && role === 'read' && Array.isArray(result);
   if (isWrapped && result[0] === 0)
@@ -123,13 +142,15 @@ function classify(
 }
 
 export function failureOf(error: unknown, atMs: number): Call['outcome'] {
-  const { name = 'an error', outcomeKnown, cause, details, code = cause?.code } = Object(error);
+  const { name = 'an error', outcomeKnown, cause, reason, details, code = cause?.code } = Object(error);
   const isUnknown = outcomeKnown === false || mayHaveArrived(code) || name === 'TimeoutError';
   const why =
     cause === undefined || name !== 'TypeError' ? '' : ` because of ${brief(code ?? messageOf(cause))}`;
+  // Such a message ends with the grant that is missing.
+  const lengthMax = reason === 'not-allowed' ? Infinity : TEXT_LENGTH_MAX;
   return {
     kind: isUnknown ? 'unknown' : 'failed',
-    text: `threw ${name}: ${brief(messageOf(error))}${why}`,
+    text: `threw ${name}: ${brief(messageOf(error), lengthMax)}${why}`,
     classes: classesOfError(name, details?.reason ?? code),
     atMs,
   };
@@ -142,7 +163,7 @@ export function placeOf({ text, stack }: Invocation): string {
 }
 
 export const describeCall = (call: Call): string =>
-  `${call.instance} ${placeOf(call)} ${call.outcome?.text ?? 'did not return'}`;
+  `${call.instance} ${placeOf(call)} ${call.outcome?.text ?? `was still running, since ${formatMoment(call.atMs)}`}`;
 
 export function brief(value: unknown, lengthMax = TEXT_LENGTH_MAX): string {
   const limits = { depth: 1, maxArrayLength: 8, maxStringLength: lengthMax };

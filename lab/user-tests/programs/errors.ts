@@ -4,6 +4,8 @@ import { isNetworkCode } from './outside/network-errors.ts';
 const FAULT_CODES = /^(SQLITE_(BUSY|INTERRUPT)|(TRANSACTION|CLIENT|KONTIKI)_CLOSED)/;
 const CAUSES_MAX = 8;
 
+const abortReasons = new WeakSet<object>();
+
 /** Whether a correct application must expect this error during a fault. An ORM passes such an error on as `cause`. */
 export function isCausedByFault(error: unknown, depth = 0): boolean {
   const { name, code, reason, details, cause } = Object(error);
@@ -23,9 +25,15 @@ export function isCausedByFault(error: unknown, depth = 0): boolean {
   return cause !== undefined && depth < CAUSES_MAX && isCausedByFault(cause, depth + 1);
 }
 
+/** Call it with the error of a call that takes a signal. An SDK may abort with any reason, such as a TypeError for its timeout. */
+export function noteOwnAbort(error: unknown, signal: AbortSignal | null | undefined): void {
+  if (signal?.aborted && signal.reason === error) abortReasons.add(Object(error));
+}
+
 /** Whether the error is a failed assertion or a programming error, which a retry or a `catch` must not hide. */
 export function isBug(error: unknown): boolean {
   const { name, message, cause, matcherResult } = Object(error);
+  if (abortReasons.has(error as object)) return false;
   // `fetch` reports every failure of the network as a TypeError.
   if (name === 'TypeError' && (message === 'fetch failed' || isCausedByFault(cause))) return isBug(cause);
   return ['AssertionError', 'TypeError', 'ReferenceError'].includes(name) || matcherResult !== undefined;

@@ -21,6 +21,9 @@ const CONNECT_TIMEOUT_MS = 10_000;
 /** A late answer stays within the default timeout of a call. */
 const LATE = { fromMs: 1000, toMs: 5000 };
 
+/** This is below the usual timeouts. No request fails, so no retry hides a race that the delay has widened. */
+const SLOW_PROVIDER_MS = 2500;
+
 const lostConnection = (answer: string) => (): Disturbed => ({
   course: { arrivesAfterMs: 0, answer },
   describe: (id, place) => `${id} lost its connection after ${place} had taken effect`,
@@ -30,6 +33,15 @@ const variants = {
   slow: ({ forMs }) => ({
     course: { arrivesAfterMs: forMs },
     describe: (id, place) => `${place} from ${id} took ${formatLength(forMs)} to arrive`,
+  }),
+  'slow-provider': ({ forMs }) => ({
+    course: { arrivesAfterMs: 0, answerAfterMs: SLOW_PROVIDER_MS, isLasting: true },
+    describe: (id, place) =>
+      `the provider took up to ${formatLength(SLOW_PROVIDER_MS)} for each request, for ${formatLength(forMs)} after ${id} called ${place}`,
+  }),
+  hung: () => ({
+    course: { arrivesAfterMs: 0, isNeverAnswered: true },
+    describe: (id, place) => `the provider never answered ${place} from ${id}, which had taken effect`,
   }),
   'after-timeout': ({ forMs }) => ({
     course: { ...TIMEOUT, arrivesAfterMs: Math.max(forMs, 2 * TIMEOUT.answerAfterMs) },

@@ -25,6 +25,7 @@ const victimsOf = {
   'late-value': ['script'],
   outage: ['instance', 'worker'],
   'slow-request': ['instance', 'worker'],
+  'hung-request': ['instance', 'worker'],
   'error-response': ['instance', 'worker'],
 } as const satisfies Readonly<Record<string, readonly Victim[]>>;
 
@@ -122,6 +123,7 @@ const draws: Readonly<
     describe: (id) => `the provider was down for ${formatLength(forMs)} when ${id} called ${call?.place}`,
   }),
   'slow-request': (circumstances) => ofRequest('slow', circumstances),
+  'hung-request': (circumstances) => ofRequest('hung', circumstances),
   'error-response': (circumstances) => ofRequest('error-status', circumstances),
 };
 
@@ -130,6 +132,9 @@ export function faultsOf<Of extends Victim>(...victims: readonly Of[]): FaultNam
     .filter(([, hits]) => victims.some((victim) => hits.includes(victim)))
     .map(([name]) => name as FaultName<Of>);
 }
+
+/** A request that is never answered fails every caller without a timeout, so a test must ask for it. */
+export const isDefaultFault = (name: FaultName): boolean => name !== 'hung-request';
 
 /** A variant takes the place of the name's usual form. */
 export function drawFault(name: FaultName, circumstances: Circumstances): DrawnFault {
@@ -153,7 +158,10 @@ function ofRequest(variant: RequestVariant, { on, forMs, random, call }: Circums
   const { course, describe } = courseOf(variant, { forMs, random, isFetch });
   return {
     fault: { kind: 'program', on, how: 'is-disturbed', call: number, course },
-    forMs: Math.max(course.arrivesAfterMs ?? 0, course.answerAfterMs ?? 0),
+    forMs:
+      course.isLasting || course.isNeverAnswered
+        ? forMs
+        : Math.max(course.arrivesAfterMs ?? 0, course.answerAfterMs ?? 0),
     describe: (id) => describe(id, place),
   };
 }

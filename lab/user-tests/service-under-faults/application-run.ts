@@ -154,11 +154,11 @@ export class ApplicationRun {
     const run = this.context;
     const { eventually } = this.#options;
     if (eventually === undefined || run.failure !== null) return;
-    await this.#properties.eventually(
-      (state) => this.#onFirstInstance((service) => eventually(state, run.world, service)),
-      EVENTUALLY_MS,
-      (ms) => run.simulation.sleep(ms * 1000),
-    );
+    await this.#properties.eventually(eventually, {
+      withinMs: EVENTUALLY_MS,
+      sleep: (ms) => run.simulation.sleep(ms * 1000),
+      call: (state) => this.#onFirstInstance((service) => eventually(state, run.world, service)),
+    });
   }
 
   get #patienceMs(): number {

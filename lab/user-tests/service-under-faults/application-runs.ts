@@ -9,6 +9,7 @@ import { EPOCH_MS, type RunContext } from '../programs/run-context.ts';
 import { lineOf } from '../sandbox/call-site.ts';
 import type { Budget } from '../search/budget.ts';
 import { fewerFaults, shrink } from '../search/search.ts';
+import { isDefaultFault } from '../search/vocabulary.ts';
 import { ApplicationRun, type RunSettings } from './application-run.ts';
 import { type AnyOptions, DURATION_MS, faultKinds } from './options.ts';
 
@@ -93,7 +94,7 @@ export class ApplicationRuns {
 
   #learnFrom(run: RunContext): RunContext | null {
     if (run.failure !== null) return run;
-    const { faults = faultKinds, previous, instances } = this.#options;
+    const { faults = faultKinds.filter(isDefaultFault), previous, instances } = this.#options;
     const hasWorkers = run.workerIds.length > 0;
     // With a previous release each run has a deploy already, and a single instance has no links.
     const kinds = faults.filter(

@@ -42,7 +42,7 @@ export interface ServiceUnderFaultsOptions<World, Value = unknown, State = never
    * @param state - The latest committed state of the `machine` of `module`: a definition's tables, or the state machine itself.
    */
   always?(state: State, world: World): unknown;
-  /** Must pass within a minute once the faults have ended, while the instances and the workers still run. It may be asynchronous. */
+  /** Must return true, or assert and return nothing, within a minute once the faults have ended, while the instances and the workers still run. It may be asynchronous. */
   eventually?(state: State, world: World, cluster: Service<Value>): unknown;
   /** Creates the model of all that lies outside the cluster, such as a payment provider. It is called for each run. */
   readonly world?: (() => World) | undefined;
@@ -57,7 +57,7 @@ export interface ServiceUnderFaultsOptions<World, Value = unknown, State = never
   readonly previous?: Partial<Release<World, Value>> | undefined;
   /** The number of instances. Default: 3. */
   readonly instances?: number | undefined;
-  /** The kinds of fault to inject. Default: all kinds. */
+  /** The kinds of fault to inject. Default: all kinds but `hung-request`. */
   readonly faults?: readonly ServiceFaultKind[] | undefined;
   /** The calls that may fail in every run, by the names that `TestUndecided` gives them. Default: none. */
   readonly gaps?: readonly string[] | undefined;
@@ -96,6 +96,8 @@ export interface ServiceUnderFaultsReport {
   readonly calls: number;
   /** The share of a full round's faults that were injected, from 0 to 1. Absent if a round has no faults. */
   readonly coverage?: number;
+  /** Each call site, with the kinds of fault that it got. Absent if a round has no faults. */
+  readonly sites?: Readonly<Record<string, readonly string[]>>;
   /** The reasons why the test has shown little. Absent if there are none. They are also printed. */
   readonly warnings?: readonly string[];
 }

@@ -80,11 +80,10 @@ class ApplicationTest {
     else if (scenario === undefined || rounds !== undefined) warnings.push(...(await this.#explore()));
     if (this.#replayed === null)
       this.#runs.rounds.checkGaps('serviceUnderFaults', this.#seed, this.#options.gaps);
-    const { coverage } = this.#runs.rounds;
     return {
       seed: this.#seed,
       ...this.#totals,
-      ...(coverage !== null && { coverage }),
+      ...this.#runs.rounds.summary,
       ...(warnings.length > 0 && { warnings }),
     };
   }

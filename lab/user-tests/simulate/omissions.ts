@@ -46,7 +46,7 @@ export class Omissions {
       // The coverage shows whether the answers of workers had their faults.
       return sentences;
     }
-    if (faults.some((name) => ['outage', 'slow-request', 'error-response'].includes(name)))
+    if (faults.some((name) => ['outage', 'slow-request', 'hung-request', 'error-response'].includes(name)))
       sentences.add(
         'only the requests of workers can have some of the `faults`, and the script started none',
       );

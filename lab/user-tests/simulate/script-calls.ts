@@ -2,6 +2,8 @@ import { Closed, CommandRefused } from '../../../src/common/errors.ts';
 import type { ReadOptions } from '../../../src/common/requests/read-options.ts';
 import type { ProposeOptions } from '../../../src/common/requests/request.ts';
 import type { SubscribeOptions, Subscription } from '../../../src/common/subscriptions/subscription.ts';
+import { isEnvelope } from '../../../src/definition/base/envelope.ts';
+import { addressIn, isRound, type RoundAnswer } from '../../../src/definition/protocol/queues.ts';
 import type { StateMachine } from '../../../src/node/base/state-machine.ts';
 import type { RaftNode } from '../../../src/node/raft-node.ts';
 import type { NamedCaller } from '../../../src/platform/grants.ts';
@@ -9,6 +11,7 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Link } from '../../worlds/faults/world.ts';
 import type { ClientPlatform } from '../../worlds/world/simulated/wiring.ts';
 import { namedCallerOf, type SimulatedCredential } from '../programs/credential.ts';
+import { describeClaims } from '../search/describe-tasks.ts';
 import { copyQuery, printCall, printedAsCall } from '../search/print.ts';
 import { type Call, textOf, transmitted } from '../under-faults/cluster/calls.ts';
 import { isOutcomeKnown } from '../under-faults/cluster/clients.ts';
@@ -256,7 +259,12 @@ export class ScriptCalls {
       const call = cluster.clients.record({ caller, isRemote, kind, value, consistency });
       try {
         const result = await this.#lostAnswers.pass(call, send(call));
-        call.response = { atMs: cluster.nowMs, kind: 'answer', text: textOf(result) };
+        call.response = {
+          atMs: cluster.nowMs,
+          kind: 'answer',
+          text: textOf(result),
+          describe: describerOf(given, result),
+        };
         return result;
       } catch (error) {
         call.response =
@@ -324,6 +332,11 @@ export class ScriptCalls {
       close: () => thread.call(() => values.close()),
     });
   }
+}
+
+function describerOf(call: unknown, result: unknown): (() => string) | undefined {
+  const isClaim = isEnvelope(call) && addressIn(call[1]) !== null && isRound(call[2]);
+  return isClaim ? () => describeClaims(result as RoundAnswer) : undefined;
 }
 
 function endedSubscription<Event>(): Subscription<Event> {

@@ -38,11 +38,12 @@ interface Group {
  */
 export class ScriptCheckers {
   #scenario: Scenario;
-  #groups: readonly Group[];
+  #groups: readonly Group[] = [];
 
-  constructor(scenario: Scenario, cluster: WitnessedCluster) {
+  constructor(scenario: Scenario, cluster: WitnessedCluster, areLeftOut = false) {
     const { clockDriftPerMille } = scenario.cluster;
     this.#scenario = scenario;
+    if (areLeftOut) return;
     this.#groups = [
       group(() => true, untimedCheckers(cluster)),
       group(

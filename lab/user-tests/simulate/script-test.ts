@@ -3,28 +3,33 @@ import { printable } from '../../../src/platform/printable.ts';
 import type { RecordedRun } from '../../reports/report/page/page.ts';
 import type { RunRecording } from '../../reports/report/page/run-recording.ts';
 import { defaultSeed, SEEDS } from '../../support/default-seed.ts';
-import { outOfTime } from '../../support/undecided.ts';
+import { outOfTime, TestUndecided } from '../../support/undecided.ts';
 import { KnownHosts } from '../programs/outside/known-hosts.ts';
-import type { RunPlan } from '../programs/planning/plan.ts';
+import type { RunPlan, Window } from '../programs/planning/plan.ts';
 import type { Survey } from '../programs/planning/planner.ts';
-import { Rounds } from '../programs/planning/rounds.ts';
+import { isCombined, Rounds } from '../programs/planning/rounds.ts';
 import { ownLineOf } from '../sandbox/call-site.ts';
 import { watchResources } from '../sandbox/computation.ts';
 import { withSandbox } from '../sandbox/sandbox.ts';
 import { observeSources } from '../sandbox/state-machine/observe-sources.ts';
 import { Budget } from '../search/budget.ts';
 import { asRecordedRun, reportFailure, writePage } from '../search/failure-page.ts';
+import { gapAdvice } from '../search/gaps.ts';
+import { printBriefly } from '../search/print.ts';
 import { warnOfOtherRelease } from '../search/replay-release.ts';
 import { formatReplay, parseReplay, type Replay } from '../search/replay-string.ts';
 import { type Attempts, fewerFaults, findFailure, shrink } from '../search/search.ts';
 import { examineNewInstances } from '../under-faults/instance/new-instances.ts';
 import { Subject } from '../under-faults/instance/subject.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../under-faults/options.ts';
+import { failoverFaultsOf } from './background.ts';
+import { drawFailoverTimes, FAILOVER_RUNS } from './failovers.ts';
 import { errorOf, type Failure, reproduction, type ScriptFailed } from './failure.ts';
 import { sourceOf } from './faults/drawn-faults.ts';
 import { LoadGaps } from './load-gaps.ts';
 import { Omissions } from './omissions.ts';
 import { type AnyOptions, type SimulateReport, workerFaultsOf } from './options.ts';
+import { keeping, NO_SAVINGS, type Savings } from './savings.ts';
 import { type Script, type ScriptCase, ScriptRun, type TestContext } from './script-run.ts';
 
 const RUNS = 10;
@@ -32,6 +37,11 @@ const RUNS = 10;
 const RUNS_MIN = 3;
 /** Shrinking may simulate this many events, and each run counts as `RUN_COST` more. That allows at most 50 runs. */
 const [SHRINK_EVENTS, RUN_COST] = [4_000_000, 80_000];
+
+/** The number in a `replay` string of the second survey, which has the savings of the runs that follow. */
+const SECOND_SURVEY = 999_999;
+/** The runs that aim at a failover have the numbers before that. */
+const FIRST_FAILOVER = SECOND_SURVEY - FAILOVER_RUNS;
 
 /** One call of `simulate`: it searches for a run that fails, shrinks that, and reports. */
 export class ScriptTest {
@@ -48,6 +58,11 @@ export class ScriptTest {
   #last: ScriptRun | null = null;
   /** Null until a run has shown workers, at which `faults` lets faults aim. */
   #rounds: Rounds | null = null;
+  /** The parts that the latest survey did not use. */
+  #unused = NO_SAVINGS;
+  #failoverTimes: readonly number[] = [];
+  /** See `Properties.reached`. */
+  readonly #reached = new Map<string, boolean>();
 
   /** @param site - The stack of the call of `simulate`. */
   constructor(options: AnyOptions, script: Script, context: TestContext, site: object) {
@@ -80,8 +95,8 @@ export class ScriptTest {
     if (this.#budget.isTimed && rounds?.hasEndedRound === false)
       throw outOfTime('simulate', 'one full round');
     rounds?.checkGaps('simulate', this.#report.seed, this.#options.gaps);
-    const coverage = rounds?.coverage ?? null;
-    const report = coverage === null ? this.#report : { ...this.#report, coverage };
+    if (this.#replayed === null) this.#checkReached();
+    const report = { ...this.#report, ...rounds?.summary };
     const omitted =
       this.#replayed === null
         ? [
@@ -99,7 +114,21 @@ export class ScriptTest {
     return warnings.length === 0 ? report : { ...report, warnings };
   }
 
-  /** The first run that has workers serves as the survey of their calls, and the plans of a full round follow it. */
+  /** @throws TestUndecided if a check of `sometimes` has passed in no run, unless `gaps` names it. */
+  #checkReached(): void {
+    const { gaps = [] } = this.#options;
+    const missed = [...this.#reached].flatMap(([name, has]) => (has || gaps.includes(name) ? [] : name));
+    if (missed.length === 0) return;
+    throw new TestUndecided(
+      [
+        `simulate is undecided with seed ${this.#report.seed}, because a check of \`sometimes\` has passed in no run:`,
+        ...missed.map((name) => `  ${printBriefly(name)}`),
+        gapAdvice(missed),
+      ].join('\n'),
+    );
+  }
+
+  /** The first run that has workers shows what they use, a second one surveys their calls, and the plans of a full round follow. */
   *#cases(): Generator<ScriptCase> {
     if (this.#replayed !== null) return yield* this.#replayedCases(this.#replayed);
     const budget = this.#budget;
@@ -116,21 +145,52 @@ export class ScriptTest {
   *#drawnCases(runs: number | undefined): Generator<ScriptCase> {
     for (let number = 0; number < (runs ?? RUNS) && this.#rounds === null; number += 1)
       yield { seed: (this.#report.seed + number) % SEEDS, kept: null };
+    yield* this.#secondSurvey(null);
     const plans = this.#rounds?.plans({ rounds: runs === undefined ? 1 : Infinity }).take(runs ?? Infinity);
+    if (this.#rounds !== null && (runs ?? Infinity) === Infinity)
+      for (const at of this.#failoverTimes.keys())
+        yield this.#caseOf(this.#planOf(FIRST_FAILOVER + at), null);
     for (const plan of plans ?? []) yield this.#caseOf(plan, null);
   }
 
   *#replayedCases({ seed, number, ids }: Replay): Generator<ScriptCase> {
     yield { seed, kept: number === 0 ? ids : null };
-    if (number > 0 && this.#rounds !== null) yield this.#caseOf(this.#rounds.planOf(number), ids);
+    if (number > 0) yield* this.#secondSurvey(number === SECOND_SURVEY ? ids : null);
+    if (number > 0 && number !== SECOND_SURVEY && this.#rounds !== null)
+      yield this.#caseOf(this.#planOf(number), ids);
+  }
+
+  /** A plan can rely on the exact course of the survey, so that must have the same cluster as the plan's run. */
+  *#secondSurvey(kept: ScriptCase['kept']): Generator<ScriptCase> {
+    if (this.#rounds !== null) yield { seed: this.#rounds.surveySeed, kept, savings: this.#unused };
+  }
+
+  #planOf(number: number): RunPlan {
+    const plan = (this.#rounds as Rounds).planOf(number);
+    return this.#failoverTimes[number - FIRST_FAILOVER] === undefined ? plan : { ...plan, faults: [] };
   }
 
   #caseOf(plan: RunPlan, kept: ScriptCase['kept']): ScriptCase {
-    return { seed: plan.seed, kept, aimed: { plan, surveySeed: (this.#rounds as Rounds).surveySeed } };
+    const { surveySeed, windows } = this.#rounds as Rounds;
+    const { fromMs, toMs } = windows[0] as Window;
+    const savings = {
+      ...this.#unused,
+      followers: this.#unused.followers && !isCombined(plan),
+      checkers: true,
+    };
+    const failoverAtMs = this.#failoverTimes[plan.number - FIRST_FAILOVER];
+    return {
+      seed: plan.seed,
+      kept,
+      aimed: { plan, surveySeed, surveyMs: toMs - fromMs },
+      savings,
+      failoverAtMs,
+    };
   }
 
   #executeWithHosts(one: ScriptCase): Promise<ScriptRun> {
-    const execute = (hosts: ReadonlySet<string>): Promise<ScriptRun> => this.#execute({ ...one, hosts });
+    const execute = (hosts: ReadonlySet<string>): Promise<ScriptRun> =>
+      this.#executeChecked({ ...one, hosts });
     // The replay of a run with aimed faults repeats only the survey, so such a run must not add to the hosts.
     if (one.aimed !== undefined) return execute(this.#hosts.names);
     return this.#hosts.learnFrom(execute, ({ workers, failure }) => ({
@@ -139,8 +199,22 @@ export class ScriptTest {
     }));
   }
 
+  /** A run that fails is repeated with Kontiki's own checkers, so that no bug of Kontiki is blamed on the user. */
+  async #executeChecked(one: ScriptCase): Promise<ScriptRun> {
+    const run = await this.#execute(one);
+    const { savings } = run.case;
+    if (run.failure === null || !savings?.checkers) return run;
+    const checked = await this.#execute({ ...run.case, savings: { ...savings, checkers: false } });
+    return checked.failure === null || signatureOf(checked) === signatureOf(run) ? run : checked;
+  }
+
+  async #execute(one: ScriptCase): Promise<ScriptRun> {
+    const run = await this.#executeOnce(one);
+    return run.isVoid ? this.#execute({ ...one, savings: keeping(one.savings as Savings, run.uses) }) : run;
+  }
+
   /** Each run has a new subject, so that its verdict does not depend on what earlier runs have learned. */
-  #execute(one: ScriptCase): Promise<ScriptRun> {
+  #executeOnce(one: ScriptCase): Promise<ScriptRun> {
     const subject = new Subject(this.#options as UnderFaultsOptions<AnyStateMachine>);
     return withSandbox([observeSources, watchResources], async () => {
       try {
@@ -164,27 +238,38 @@ export class ScriptTest {
     this.#omissions.add(run);
     this.#load.add(run);
     this.#last = run;
-    const {
-      workers,
-      seed,
-      case: { aimed },
-    } = run;
+    const { workers } = run;
+    const { aimed } = run.case;
+    for (const [name, has] of workers?.reached ?? [])
+      this.#reached.set(name, has || this.#reached.get(name) === true);
     if (workers === null || !workers.hasWorkers) return;
-    if (aimed === undefined) this.#learnFrom(workers.survey, seed);
-    else this.#rounds?.cover({ faults: workers.run.faults, calls: workers.run.calls, plan: aimed.plan });
+    if (aimed === undefined) this.#learnFrom(run, workers.survey);
+    else if (run.case.failoverAtMs === undefined)
+      this.#rounds?.cover({ faults: workers.run.faults, calls: workers.run.calls, plan: aimed.plan });
   }
 
-  #learnFrom(survey: Survey, seed: number): void {
+  #learnFrom({ seed, uses, startMs, case: { savings } }: ScriptRun, survey: Survey): void {
+    const { replicas, scenario, previous, commands } = this.#options;
+    const followers = [replicas, scenario, previous, commands].every((option) => option === undefined);
+    this.#unused = savings ?? keeping({ followers, coordination: true, checkers: false }, uses);
+    this.#failoverTimes =
+      failoverFaultsOf(this.#options).length === 0 ? [] : drawFailoverTimes(survey.calls, startMs, seed);
     const rounds = new Rounds(seed, seed);
     rounds.learn(survey, workerFaultsOf(this.#options));
     if (rounds.coverage !== null) this.#rounds = rounds;
   }
 
   async #shrink(failed: ScriptRun): Promise<ScriptRun> {
+    // A replay starts from the savings of the plan, so each attempt does too.
+    const { aimed, savings } = failed.case;
+    const fresh = aimed && this.#caseOf(aimed.plan, null).savings;
+    const planned = fresh
+      ? { ...failed.case, savings: { ...fresh, checkers: savings?.checkers === true } }
+      : failed.case;
     const { smallest } = await shrink<readonly number[], ScriptRun>(
       {
         simplify,
-        run: (kept) => this.#execute({ ...failed.case, kept }),
+        run: (kept) => this.#execute({ ...planned, kept }),
         signatureOf,
         charge: ({ cluster }) => this.#budget.spend(RUN_COST + cluster.simulation.events),
       },
@@ -197,11 +282,11 @@ export class ScriptTest {
   #explain(run: ScriptRun): ScriptFailed {
     const { html } = this.#options;
     const failure = run.failure as Failure;
+    const ofWorkers = run.workers?.hasWorkers ? run.workers.describe(failure) : null;
     const note =
       html === undefined
         ? "For a timeline of the run, add `html: 'run.html'`."
         : reportFailure(() => html, this.#recorded(run));
-    const ofWorkers = run.workers?.hasWorkers ? run.workers.describe(failure) : null;
     const circumstances = { seed: seedOf(run), replay: replayOf(run), note, ofWorkers };
     return errorOf({ ...failure, site: failure.site ?? this.#site }, run, circumstances);
   }
@@ -234,7 +319,9 @@ function seedOf({ seed, case: { aimed } }: ScriptRun): number {
 }
 
 function replayOf(run: ScriptRun): string {
-  return formatReplay({ seed: seedOf(run), number: run.case.aimed?.plan.number ?? 0, ids: run.begun });
+  const { aimed, savings } = run.case;
+  const number = aimed?.plan.number ?? (savings === undefined ? 0 : SECOND_SURVEY);
+  return formatReplay({ seed: seedOf(run), number, ids: run.begun });
 }
 
 /** A run with workers can have a hundred late values, and seldom needs one. So the aimed faults are first tried without the rest. */

@@ -269,11 +269,10 @@ export class ScriptThread {
   }
 
   /**
-   * Runs a loop of waits that gives up by itself after `withinMs`. Up to then, it counts as one long wait, so that only an
+   * Runs a loop of waits that gives up by itself at `untilMs`, which may move. Up to then, it counts as one long wait, so that only an
    * endless series of such loops, or a step that overruns their time, counts as an endless loop.
    */
-  async poll<Result>(withinMs: number, loop: () => Promise<Result>): Promise<Result> {
-    const poll = { untilMs: this.#nowMs + withinMs };
+  async poll<Result>(poll: { readonly untilMs: number }, loop: () => Promise<Result>): Promise<Result> {
     this.#activeMs += COUNTED_GAP_MS;
     this.#polls.add(poll);
     try {

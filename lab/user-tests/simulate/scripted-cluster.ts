@@ -63,16 +63,25 @@ export interface ScriptedCluster<Machine extends AnyStateMachine = Defined, Stat
     credential?: Pick<CredentialOptions, 'name' | 'allow'>,
   ): WorkerId;
   /**
-   * Fails the run as soon as `check` throws or returns false. It runs after every step of a worker, of the script and of the log.
+   * Fails the run as soon as `check` throws, or returns false, null or 0. It runs after every step of a worker, of the script and of the log.
    *
    * @param check - A synchronous function of the latest committed state: a definition's tables, or a hand-written state machine.
    */
   always(check: (state: State) => unknown): void;
   /**
-   * Lets the random faults of the workers end, heals all others, and resolves once `check` passes. No fault begins meanwhile.
+   * States that `check` must pass at some moment of some run, or else the test is undecided. It runs as that of `always` does.
    *
-   * @param check - Gets the same state as that of `always`, and may be asynchronous. It fails by throwing or by returning false.
-   * @param withinMs - The run fails if `check` still fails this long after the faults have ended. Default: 60,000.
+   * @param name - Names the condition across the runs, and in the option `gaps`.
+   * @param check - A synchronous function that returns a boolean.
+   */
+  sometimes(name: string, check: (state: State) => boolean): void;
+  /**
+   * Heals the faults that the script or a scenario has injected, and resolves once `check` passes with no fault in progress. The
+   * random faults of a test with workers can still begin meanwhile.
+   *
+   * @param check - Gets the same state as that of `always`, and may be asynchronous. It returns a boolean, or asserts and returns
+   *   nothing. Any other result fails the test.
+   * @param withinMs - The run fails if `check` still fails this long after the last fault has ended. Default: 60,000.
    */
   eventually(check: (state: State) => unknown, withinMs?: number): Promise<void>;
 }

@@ -13,8 +13,8 @@ it.each(Object.entries<Example>(applications))('the bug is found when %s', async
   expect(error.replay).not.toBeNull();
 });
 
-// The job does not call `fetch`, so it cannot get a status.
-it.each(faultsOf('instance').filter((kind) => kind !== 'error-response'))(
+// The job does not call `fetch`, so it cannot get a status, and it has no timeout.
+it.each(faultsOf('instance').filter((kind) => kind !== 'error-response' && kind !== 'hung-request'))(
   'a correct daily job passes under the fault %s',
   async (kind) => {
     const options = applications['a daily job is not idempotent'](true);

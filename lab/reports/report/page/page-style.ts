@@ -47,6 +47,7 @@ caption { text-align: left; color: var(--faint); } mark { background: var(--faul
 .calls td { overflow-wrap: anywhere; } .calls button { padding: 0 .4rem; } .calls small { display: block; color: var(--faint); }
 .calls div { border-left: 3px solid var(--leader); padding-left: .5rem; } .calls .fault { background: var(--fault-back); font-weight: 600; } .calls .note { background: var(--field); }
 .calls .failed { border-color: var(--fault); } .calls .failed small { color: var(--fault); } .calls .unknown { border-color: var(--bad); } .calls .unknown small { color: var(--bad); }
+.calls .running { border-left-style: dashed; border-color: var(--faint); } .calls .violated { color: var(--bad); font-weight: 600; border-top: 2px solid var(--bad); }
 #all-calls:not(:checked) ~ table .other { display: none; } #all-calls:checked ~ table .related code { font-weight: 700; }
 .commands { max-height: 30rem; overflow: auto; } .commands th:nth-child(2) { width: 7rem; }
 .logs small { display: block; color: var(--faint); } .logs .differs { background: var(--fault-back); outline: 2px solid var(--fault); }

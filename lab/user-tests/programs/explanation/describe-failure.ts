@@ -1,9 +1,10 @@
 import { messageOf } from '../../../../src/platform/thrown-value.ts';
+import type { NodeId } from '../../../../src/raft/identity.ts';
 import { formatCount, formatMoment } from '../../../../src/tooling/quantities.ts';
 import type { Injection } from '../../../worlds/world/results/run-result.ts';
 import { NotSimulated } from '../../sandbox/application/refusal.ts';
 import { atLineOf } from '../../sandbox/call-site.ts';
-import { type Call, describeCall, endOf } from '../calls.ts';
+import { type Call, describeCall } from '../calls.ts';
 import type { Failure, RunContext } from '../run-context.ts';
 import { describeDeadlock } from './deadlock.ts';
 import { relatedCalls } from './related-calls.ts';
@@ -30,14 +31,25 @@ export function describeFailure(run: RunContext): string[] {
   const calls = events
     .map((event) => (shown.has(event) ? lineAt(event.atMs, event.text()) : '  ...'))
     .filter((line, position, all) => line !== all[position - 1]);
+  const { heading } = run.failure as Failure;
+  const violation = lineAt(run.nowMs, violationOf(heading));
   return [
     headlineOf(run.failure as Failure),
+    ...describeTasks(run.failure as Failure),
     ...(deadlock.length === 0 ? [] : [['Deadlock:', ...deadlock].join('\n  ')]),
     faults.length === 0 ? 'No fault is needed.' : ['Faults:', ...faults].join('\n'),
     ...describeNotDone(run),
-    ...(calls.length === 0 ? [] : [['Calls, in the order in which they ended:', ...calls].join('\n')]),
+    ...(calls.length === 0
+      ? []
+      : [['Calls, in the order in which they ended:', ...calls, violation].join('\n')]),
   ];
 }
+
+export const describeTasks = ({ tasks = [] }: Failure): string[] =>
+  tasks.length === 0 ? [] : [['Tasks that are left:', ...tasks].join('\n  ')];
+
+/** Returns the text that marks the moment of a failure among the calls. */
+export const violationOf = (heading: string): string => `✕ ${heading.split('\n', 1)[0]}`;
 
 /** Prefers the records that reach past the first fault, because the earlier ones are part of the application's ordinary life. */
 function describeNotDone({ notDone, faults }: RunContext): string[] {
@@ -53,6 +65,8 @@ function describeNotDone({ notDone, faults }: RunContext): string[] {
 interface Event {
   /** Null for a note, such as that of a restart. */
   readonly source: Call | null;
+  readonly instance: NodeId;
+  readonly isFault?: boolean | undefined;
   /** Whether a mirror or a watch has shown a key that the failure names. */
   readonly isSighting?: boolean;
   readonly atMs: number;
@@ -60,17 +74,31 @@ interface Event {
   text(): string;
 }
 
-/** Returns the calls, the restarts and the sightings of the failure's keys in the order of time. Of calls that end together, the inner one comes first. */
-export function eventsOf({ calls, notes, sightings, failure }: RunContext): Event[] {
+/**
+ * Returns the calls, the restarts and the sightings of the failure's keys in the order of time. Of calls that end together, the inner one comes first.
+ * The calls that are still running come last, in the order in which they began.
+ */
+export function eventsOf({ calls, notes, sightings, failure, nowMs }: RunContext): Event[] {
   const sighted = failure === null ? [] : sightings.describe(messageOf(failure.error));
+  const eventOf = (call: Call): Event => ({
+    source: call,
+    instance: call.instance,
+    atMs: call.outcome?.atMs ?? nowMs,
+    text: () => describeCall(call),
+  });
   const events = [
-    ...calls.toReversed().map((call) => ({
-      source: call,
-      atMs: endOf(call),
-      text: () => describeCall(call),
+    ...calls
+      .filter(({ outcome }) => outcome !== null)
+      .reverse()
+      .map(eventOf),
+    ...sighted.map((sighting) => ({
+      ...sighting,
+      source: null,
+      isSighting: true,
+      text: () => sighting.text,
     })),
-    ...sighted.map(({ atMs, text }) => ({ source: null, isSighting: true, atMs, text: () => text })),
-    ...notes.map(({ atMs, text }) => ({ source: null, atMs, text: () => text })),
+    ...notes.map((note) => ({ ...note, source: null, text: () => note.text })),
+    ...calls.filter(({ outcome }) => outcome === null).map(eventOf),
   ];
   return events.sort((a, b) => a.atMs - b.atMs);
 }

@@ -50,10 +50,11 @@ export class KeySightings {
   }
 
   /** Returns the last sightings of each key that a message names. */
-  describe(message: string): { readonly atMs: number; readonly text: string }[] {
+  describe(message: string): Pick<Recorded, 'instance' | 'atMs' | 'text'>[] {
     return this.keysIn(message)
       .flatMap((key) => (this.#byKey.get(key) as Recorded[]).slice(-SHOWN_PER_KEY))
       .map(({ instance, text, atMs, lastAtMs }) => ({
+        instance,
         atMs,
         text: `on ${instance}, ${text}${lastAtMs > atMs ? `, and did so until ${formatMoment(lastAtMs)}` : ''}`,
       }));

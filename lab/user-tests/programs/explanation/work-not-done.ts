@@ -3,6 +3,7 @@ import { formatCounted, formatMoment } from '../../../../src/tooling/quantities.
 import { type Invocation, placeOf } from '../calls.ts';
 
 interface Omission {
+  readonly instance: NodeId;
   readonly atMs: number;
   lastAtMs: number;
   count: number;
@@ -20,7 +21,13 @@ export class WorkNotDone {
   readonly #refusing = new Map<string, Omission>();
 
   onSkip(instance: NodeId, message: string, atMs: number): void {
-    this.#omissions.push({ atMs, lastAtMs: atMs, count: 1, text: () => `on ${instance}, ${message}` });
+    this.#omissions.push({
+      instance,
+      atMs,
+      lastAtMs: atMs,
+      count: 1,
+      text: () => `on ${instance}, ${message}`,
+    });
   }
 
   onLockAnswer(instance: NodeId, request: Invocation, isGranted: boolean, atMs: number): void {
@@ -32,17 +39,17 @@ export class WorkNotDone {
       known.lastAtMs = atMs;
     } else {
       const text = (): string => `${instance} ${placeOf(request)} was refused, because the lock was taken`;
-      const omission = { atMs, lastAtMs: atMs, count: 1, text };
+      const omission = { instance, atMs, lastAtMs: atMs, count: 1, text };
       this.#omissions.push(omission);
       this.#refusing.set(key, omission);
     }
   }
 
   /** Returns the records in the order of their beginnings. */
-  describe(): { readonly atMs: number; readonly lastAtMs: number; text(): string }[] {
-    return this.#omissions.map(({ atMs, lastAtMs, count, text }) => {
+  describe(): Omit<Omission, 'count'>[] {
+    return this.#omissions.map(({ instance, atMs, lastAtMs, count, text }) => {
       const more = `, and ${formatCounted(count - 1, 'more time')} until ${formatMoment(lastAtMs)}`;
-      return { atMs, lastAtMs, text: () => text() + (count > 1 ? more : '') };
+      return { instance, atMs, lastAtMs, text: () => text() + (count > 1 ? more : '') };
     });
   }
 }

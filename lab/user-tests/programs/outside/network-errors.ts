@@ -40,21 +40,24 @@ export function networkError(code: NetworkCode, destination: string | undefined)
   return Object.assign(new Error(message), { name, code });
 }
 
+interface BrokenBody {
+  readonly clock: Clock;
+  readonly afterMs: number;
+  readonly signal: AbortSignal | undefined;
+  readonly onAborted: (reason: unknown) => never;
+}
+
 /** Returns a response with the same status and headers, whose body fails `afterMs` after it is first read. */
 export function withBrokenBody(
   response: Response,
   cause: Error,
-  {
-    clock,
-    afterMs,
-    signal,
-  }: { readonly clock: Clock; readonly afterMs: number; readonly signal: AbortSignal | undefined },
+  { clock, afterMs, signal, onAborted }: BrokenBody,
 ): Response {
   const pull = async (): Promise<never> => {
     await new Promise<void>((resolve, reject) => {
       const stopListening = onAbort(signal, reject);
       void sleep(clock, afterMs).then(resolve).then(stopListening);
-    });
+    }).catch(onAborted);
     throw new TypeError('terminated', { cause });
   };
   const broken = new Response(new ReadableStream({ pull }, { highWaterMark: 0 }), response);

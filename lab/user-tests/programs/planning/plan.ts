@@ -25,6 +25,8 @@ export interface PlannedFault {
         readonly fromMs?: number;
         /** The class of outcome that the call has. Before the call has ended, only the survey can tell: see `needsSurveySeed`. */
         readonly outcome?: string | undefined;
+        /** The call must have all of these marks. */
+        readonly marks?: readonly string[] | undefined;
       }
     | { readonly atMs: number };
   readonly forMs: number;
@@ -62,13 +64,14 @@ export function needsSurveySeed({ trigger }: Pick<PlannedFault, 'trigger'>): boo
 
 export const nameOf = (
   site: string,
-  injection: readonly (string | undefined)[],
+  [kind, edge, variant]: readonly (string | undefined)[],
   outcome: string | undefined,
-): string => [...injection, outcome, site].join();
+  marks: readonly string[] = [],
+): string => [kind, edge, variant, outcome, ...marks, site].join();
 
 /** Names the target that a fault covers. */
 export function targetOf({ kind, variant, trigger, isCompanion }: PlannedFault): string {
   return 'site' in trigger && !isCompanion
-    ? nameOf(trigger.site, [kind, trigger.edge, variant], trigger.outcome)
+    ? nameOf(trigger.site, [kind, trigger.edge, variant], trigger.outcome, trigger.marks)
     : '';
 }

@@ -8,6 +8,7 @@
 import { pick, type SimulatedRandom } from '../../../worlds/world/simulated/engine/random.ts';
 import type { FaultName } from '../../search/vocabulary.ts';
 import type { Call } from '../calls.ts';
+import { groupByRoute } from '../tracing/routes.ts';
 import { type Edge, nameOf, needsSurveySeed, type PlannedFault, type RunPlan, type Window } from './plan.ts';
 import {
   isRequestFault,
@@ -70,10 +71,12 @@ export class Planner {
     this.#kinds = kindsFor(wanted).filter((kind) =>
       needsCall(kind) ? this.#sitesFor(kind).length > 0 : this.#namesAtTime(kind).length > 0,
     );
-    for (const some of this.#callsBySite.values()) {
+    for (const [route, some] of this.#callsBySite.values().flatMap(groupByRoute)) {
       const { typical, others } = targetsAt(some, wanted, toMs);
-      this.#typical.push(...typical);
-      this.#others.push(...others);
+      const onRoute = (target: Target): Target =>
+        route === undefined ? target : { ...target, marks: [route, ...(target.marks ?? [])] };
+      this.#typical.push(...typical.map(onRoute));
+      this.#others.push(...others.map(onRoute));
     }
   }
 
@@ -88,8 +91,8 @@ export class Planner {
 
   /** The names of the targets of a full round. See `targetOf`. */
   get targets(): string[] {
-    return [...this.#typical, ...this.#others].map(({ site, injection, outcome }) =>
-      nameOf(site, injection, outcome),
+    return [...this.#typical, ...this.#others].map(({ site, injection, outcome, marks }) =>
+      nameOf(site, injection, outcome, marks),
     );
   }
 
@@ -185,12 +188,12 @@ export class Planner {
       // A restart comes early, because it would clear what an earlier fault has left in the worker's memory.
       const part = (RESTARTS.includes(fault.kind) ? parts[0] : pick(random, parts)) as number;
       free[part] = Number(free[part]) - 1;
-      const { site, injection, outcome } = target;
+      const { site, injection, outcome, marks } = target;
       const calls = target.calls.filter((call) => partOf(call) === 0);
       const trigger =
         part === 0
-          ? { ...this.#aim(random, site, injection[1], calls), outcome }
-          : { site, edge: injection[1], outcome, ordinal: 0, fromMs: window.fromMs + part * lengthMs };
+          ? { ...this.#aim(random, site, injection[1], calls), outcome, marks }
+          : { site, edge: injection[1], outcome, marks, ordinal: 0, fromMs: window.fromMs + part * lengthMs };
       faults.push({ ...fault, trigger });
     }
     return faults;
@@ -210,13 +213,13 @@ export class Planner {
 
   #faultFor(
     random: SimulatedRandom,
-    { site, outcome, calls, injection: [kind, edge, variant] }: Target,
+    { site, outcome, marks, calls, injection: [kind, edge, variant] }: Target,
   ): Omit<PlannedFault, 'id'> {
     return {
       kind,
       name: this.#nameFor(random, kind, site),
       variant,
-      trigger: { ...this.#aim(random, site, edge, calls), outcome },
+      trigger: { ...this.#aim(random, site, edge, calls), outcome, marks },
       forMs: this.#long(random),
     };
   }

@@ -5,11 +5,14 @@ import { type Call, describeCall } from '../calls.ts';
 import type { RunContext } from '../run-context.ts';
 import { needsSurveySeed, type PlannedFault, type RunPlan, targetOf, type Window } from './plan.ts';
 import { Planner, type Survey } from './planner.ts';
+import { SiteFaults } from './site-faults.ts';
 
 /** The plans of full rounds count from here, so that a `replay` string works with or without the option `rounds`. */
 const FIRST_OF_ROUNDS = 1_000_000;
 /** A full round ends with this many runs of combined faults for each window. */
 const COMBINED_PER_ROUND = 8;
+
+export const isCombined = ({ number }: RunPlan): boolean => number > 0 && number < FIRST_OF_ROUNDS;
 
 /** The options that decide the number of runs. */
 interface Lengths {
@@ -22,6 +25,7 @@ interface Lengths {
 export class Rounds {
   /** The seed of the survey's runs. */
   readonly surveySeed: number;
+  readonly #sites = new SiteFaults();
   readonly #random: SimulatedRandom;
   readonly #planners: Planner[] = [];
   readonly #surveys: Survey[] = [];
@@ -42,6 +46,8 @@ export class Rounds {
   learn(survey: Survey, wanted: readonly FaultName[]): void {
     this.#planners.push(new Planner(survey, wanted, this.#random.stream(`plans ${this.#planners.length}`)));
     this.#surveys.push(survey);
+    const { fromMs, toMs } = survey.window;
+    this.#sites.learn(survey.calls.filter(({ atMs }) => atMs >= fromMs && atMs <= toMs));
     this.#noteSuccesses(survey.calls);
   }
 
@@ -59,6 +65,12 @@ export class Rounds {
     return (covered + Math.min(this.#combined, combined)) / (targets.length + combined);
   }
 
+  /** The fields of a test's result that describe the round. */
+  get summary(): { readonly coverage?: number; readonly sites?: Record<string, string[]> } {
+    const { coverage } = this;
+    return coverage === null ? {} : { coverage, sites: this.#sites.describe() };
+  }
+
   /** Whether all plans of the first round have run. */
   get hasEndedRound(): boolean {
     return this.#round > 0;
@@ -73,7 +85,8 @@ export class Rounds {
   /** Call it with each run that has passed, before taking the next plan. */
   cover({ faults, plan, calls }: Pick<RunContext, 'faults' | 'plan' | 'calls'>): void {
     this.#noteSuccesses(calls);
-    if (plan.number > 0 && plan.number < FIRST_OF_ROUNDS) this.#combined += 1;
+    if (isCombined(plan)) this.#combined += 1;
+    for (const fault of faults) this.#sites.add(fault);
     for (const { planned } of faults)
       if (planned !== null && (plan.number >= FIRST_OF_ROUNDS || !needsSurveySeed(planned)))
         this.#covered.set(targetOf(planned), this.#round);

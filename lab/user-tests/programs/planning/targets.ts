@@ -1,6 +1,6 @@
 // The faults that suit each kind of call. A new fault that aims at calls gets its rows here.
 import { type FaultName, faultsOf } from '../../search/vocabulary.ts';
-import type { Call } from '../calls.ts';
+import { type Call, CLAIMED, FIRST_CALL, LATER_CALL, REPORTS } from '../calls.ts';
 import { groupByOutcome } from '../outcome-classes.ts';
 import type { Edge, Variant } from './plan.ts';
 
@@ -10,13 +10,15 @@ type Injection = readonly [FaultName, Edge, (Variant | undefined)?];
 export interface Target {
   readonly site: string;
   readonly outcome?: string;
+  /** The marks that set these calls apart from the others of the site. */
+  readonly marks?: readonly string[];
   /** The calls of the survey at which the injection can aim. */
   readonly calls: readonly Call[];
   readonly injection: Injection;
   readonly weight: number;
 }
 
-const REQUEST_FAULTS: readonly FaultName[] = ['outage', 'slow-request', 'error-response'];
+const REQUEST_FAULTS: readonly FaultName[] = ['outage', 'slow-request', 'hung-request', 'error-response'];
 
 /** Whether only a request to the outside can have this kind of fault. */
 export const isRequestFault = (kind: FaultName): boolean => REQUEST_FAULTS.includes(kind);
@@ -42,6 +44,8 @@ const REQUEST_INJECTIONS: readonly Injection[] = [
   ['clock', 'after'],
   ['outage', 'before'],
   ['slow-request', 'before', 'after-timeout'],
+  ['slow-request', 'before', 'slow-provider'],
+  ['hung-request', 'before'],
 ];
 
 /**
@@ -166,6 +170,7 @@ export function targetsAt(
 ): { readonly typical: Target[]; readonly others: Target[] } {
   const call = calls[0] as Call;
   const { site, role } = call;
+  if (call.own !== undefined) return { typical: targetsAtOwn(calls, wanted), others: [] };
   const hasEnded = ({ outcome }: Call): boolean => outcome !== null && outcome.atMs <= toMs;
   const outcomes = groupByOutcome(calls.filter(hasEnded));
   const weight = role === 'read' || role === 'callback' || role === 'timer' ? 1 : 4;
@@ -192,10 +197,50 @@ export function targetsAt(
     .filter(([kind]) => takesWrongDate(kind, wanted, call))
     .map(([kind, edge]): Injection => [kind, edge, 'back']);
   return {
-    typical: typical.flatMap(targetsOf).filter(isPossible),
+    typical: typical.flatMap(targetsOf).filter(isPossible).flatMap(splitLoop),
     others: [...others, ...withWrongDates].flatMap(targetsOf).filter(isPossible),
   };
 }
+
+/**
+ * Kontiki repeats its own calls, and its fuzzer tests that. The application can notice only the loss of a lease, and a task that
+ * is lost or late between its claim and its report.
+ */
+function targetsAtOwn(calls: readonly Call[], wanted: readonly FaultName[]): Target[] {
+  const { site, own } = calls[0] as Call;
+  const claims = {
+    outcome: CLAIMED[0] as string,
+    calls: calls.filter(({ outcome }) => outcome?.classes === CLAIMED),
+  };
+  const targets: Omit<Target, 'site' | 'weight'>[] = [
+    { injection: ['pause', 'before'], calls: own === 'renewal' ? calls : [] },
+    { injection: ['crash', 'before'], marks: [REPORTS], calls: withMark(calls, REPORTS) },
+    { injection: ['crash', 'after'], ...claims },
+    { injection: ['pause', 'after'], ...claims },
+  ];
+  return targets
+    .filter(({ injection: [kind], calls: [first] }) => first !== undefined && suits(kind, wanted, first))
+    .map((target) => ({ ...target, site, weight: 4 }));
+}
+
+/** A loop that ends at its first call has done nothing yet, and one that ends later has done half of its work. */
+function splitLoop(target: Target): Target[] {
+  const { injection, calls } = target;
+  const [kind, edge, variant] = injection;
+  const { role } = calls[0] as Call;
+  const isPlain = variant === undefined || variant === 'unknown-outcome';
+  const fails = isPlain && (kind === 'lost-answer' || kind === 'error-response');
+  if (role === 'callback' || !(fails || (kind === 'crash' && edge === 'after'))) return [target];
+  const halves = [FIRST_CALL, LATER_CALL].map((mark) => ({
+    ...target,
+    marks: [mark],
+    calls: withMark(calls, mark),
+  }));
+  return halves.every((half) => half.calls.length > 0) ? halves : [target];
+}
+
+const withMark = (calls: readonly Call[], mark: string): Call[] =>
+  calls.filter(({ marks }) => marks?.includes(mark));
 
 function injectionsAt(
   { role, victim, shape }: Call,

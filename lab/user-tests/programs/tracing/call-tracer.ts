@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { OutcomeUnknown } from '../../../../src/common/errors.ts';
 import type { Schedule } from '../../../../src/coordination/jobs/schedule.ts';
 import { sleep } from '../../../../src/platform/timer.ts';
@@ -5,8 +6,16 @@ import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { RequestCourse } from '../../../model/scenario/feature-specs.ts';
 import type { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';
 import { callbackContext } from '../../sandbox/application/thread-environment.ts';
-import { type Call, failureOf, type Invocation, outcomeOf, placeOf } from '../calls.ts';
-import { isBug } from '../errors.ts';
+import {
+  type Call,
+  FIRST_CALL,
+  failureOf,
+  type Invocation,
+  LATER_CALL,
+  outcomeOf,
+  placeOf,
+} from '../calls.ts';
+import { isBug, noteOwnAbort } from '../errors.ts';
 import type { Sighting } from '../explanation/key-sightings.ts';
 import type { Edge } from '../planning/plan.ts';
 import type { RunContext } from '../run-context.ts';
@@ -20,6 +29,9 @@ const RETRIES_PER_EVENT_MAX = 2000;
 const FAILURES_PER_EVENT_MAX = 20_000;
 const ANY_CALL = '';
 
+/** The sites that the innermost task or callback has called so far. */
+const sitesOfCallback = new AsyncLocalStorage<Set<string>>();
+
 /** Records the calls of one process, and stops at their edges for the faults that are due. */
 export class CallTracer implements Tracer {
   readonly instance: NodeId;
@@ -28,6 +40,8 @@ export class CallTracer implements Tracer {
   hasClosed = false;
   readonly #run: RunContext;
   readonly #thread: SimulatedThread;
+  /** The sites that the process has called outside any task or callback. */
+  readonly #sites = new Set<string>();
   /** Pending while a call waits for its fault. Later calls wait too, so that they do not overtake it. */
   #gate: Promise<void> | null = null;
   /** For the calls of the current event, by their text: how often one was retried, and the run's calls at its last failure. */
@@ -46,7 +60,10 @@ export class CallTracer implements Tracer {
     const run = this.#run;
     // This also ends a loop that would never let the simulation reach its next event.
     if (run.failure !== null) return new Promise(() => {});
-    const call = run.addCall(this.instance, invocation);
+    const sites = sitesOfCallback.getStore() ?? this.#sites;
+    const marks = [...(invocation.marks ?? []), sites.has(invocation.site) ? LATER_CALL : FIRST_CALL];
+    sites.add(invocation.site);
+    const call = run.addCall(this.instance, { ...invocation, marks });
     const [position, { events }] = [run.calls.length, run.simulation];
     this.pending.add(call);
     if (this.#stopsAt(call, 'before')) await this.#gate;
@@ -55,12 +72,13 @@ export class CallTracer implements Tracer {
     let settle: () => Result;
     try {
       const result = await (call.role === 'callback'
-        ? callbackContext.run(call, perform, call)
+        ? sitesOfCallback.run(new Set(), () => callbackContext.run(call, perform, call))
         : perform(call));
       call.outcome = outcomeOf(call, result, run.nowMs);
       settle = () => result;
     } catch (error) {
       call.outcome = failureOf(error, run.nowMs);
+      noteOwnAbort(error, call.signal);
       if (isBug(error)) run.failThrown(this.instance, error);
       if (events === run.simulation.events) this.#countRetry(call, position, error);
       settle = () => {
@@ -72,6 +90,15 @@ export class CallTracer implements Tracer {
     const course = call.destination === undefined ? run.disturbances.get(call) : undefined;
     if (course !== undefined) await this.#disturbAnswer(call, course);
     return settle();
+  }
+
+  async judge(run: () => unknown): Promise<unknown> {
+    try {
+      return await sitesOfCallback.run(new Set(), run);
+    } catch (error) {
+      if (isBug(error)) this.#run.failThrown(this.instance, error);
+      throw error;
+    }
   }
 
   /** Delays or loses an answer of the cluster. That happens above the client, whose session would hide a loss by retrying. */

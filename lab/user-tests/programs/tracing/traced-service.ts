@@ -1,3 +1,4 @@
+import { HOME, homeOf } from '../../../../src/common/leases/holder-home.ts';
 import type { JobHandler, JobOptions, Jobs, Mirror } from '../../../../src/coordination/index.ts';
 import type { Schedule } from '../../../../src/coordination/jobs/schedule.ts';
 import { readSchedule } from '../../../../src/coordination/jobs/schedule-spelling.ts';
@@ -15,6 +16,8 @@ import { sightedMirror, sightedWatch } from './sighted-keys.ts';
 export interface Tracer {
   /** Records a call, and lets faults occur around it. */
   trace<Result>(invocation: Invocation, call: () => Result | PromiseLike<Result>): Promise<Result>;
+  /** Runs a function of the application that Kontiki calls, and whose errors Kontiki would only log. */
+  judge(run: () => unknown): Promise<unknown>;
   onSchedule(name: string, schedule: Schedule): void;
   /** Called with the message of each occurrence that a job skips or gives up. */
   onSkip(message: string): void;
@@ -65,9 +68,15 @@ export function tracedService(service: Service, tracer: Tracer): Service {
       return service.backup(...given);
     },
     machine() {
-      machine ??= closable(traced('machine', service.machine(), tracer), tracer);
+      machine ??= closable(traced('machine', judgingTasks(service.machine(), tracer), tracer), tracer);
       return machine;
     },
+  });
+}
+
+function judgingTasks<Client extends object>(client: Client, tracer: Tracer): Client {
+  return overlay(client, {
+    [HOME]: { ...homeOf(client), runTask: (run: () => unknown) => tracer.judge(run) },
   });
 }
 
@@ -142,7 +151,7 @@ function tracedJobs(jobs: Jobs, tracer: Tracer): Jobs {
     const { onError = () => {}, timeZone } = options;
     const tracedOnError: JobOptions['onError'] = (problem) => {
       if (SKIPS.includes(problem.reason)) tracer.onSkip(problem.message);
-      return onError(problem);
+      return tracer.judge(() => onError(problem));
     };
     const job = jobs.schedule(name, when, typeof handler === 'function' ? tracedHandler : handler, {
       ...options,

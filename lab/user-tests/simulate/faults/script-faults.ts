@@ -26,6 +26,8 @@ export class ScriptFaults {
   readonly timeline: Timeline;
   /** When a fault last began or ended. */
   changedAtMs = 0;
+  /** When the random faults of the nodes that have begun end by themselves. */
+  drawnEndMs = 0;
   readonly #cluster: WitnessedCluster;
   readonly #thread: ScriptThread;
   readonly #checkers: ScriptCheckers;
@@ -37,6 +39,7 @@ export class ScriptFaults {
   /** The times at which faults are to begin or end. */
   readonly #plannedMs: number[] = [];
   readonly #heals: (() => void)[] = [];
+  readonly #drawnHeals: (() => void)[] = [];
   readonly #world: World;
 
   /** @param world - The cluster with its workers. */
@@ -108,9 +111,13 @@ export class ScriptFaults {
 
   /** Starts the random faults of the nodes. */
   startDrawn(steps: readonly TimelineStep[], drawn: DrawnFaults): void {
-    for (const [number, step] of steps.entries())
-      this.#onBegun.set(step, () => drawn.onBegun('timed', number));
-    this.#start(steps.filter((_, number) => drawn.allows('timed', number)));
+    for (const [number, step] of steps.entries()) {
+      this.#onBegun.set(step, () => {
+        drawn.onBegun('timed', number);
+        this.drawnEndMs = Math.max(this.drawnEndMs, this.#cluster.nowMs + (step.forMs ?? 0));
+      });
+      if (drawn.allows('timed', number)) this.#drawnHeals.push(this.timeline.add(step));
+    }
   }
 
   inject(given: FaultStep): InjectedFault {
@@ -157,6 +164,13 @@ export class ScriptFaults {
   }
 
   healAll(): void {
+    for (const heal of this.#drawnHeals) heal();
+    this.drawnEndMs = 0;
+    this.healScripted();
+  }
+
+  /** Heals the faults of the script and of its scenario. */
+  healScripted(): void {
     for (const heal of this.#heals) heal();
   }
 

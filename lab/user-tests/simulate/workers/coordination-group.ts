@@ -2,6 +2,8 @@ import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { SimulatedProcess } from '../../../worlds/world/simulated/engine/process.ts';
 import { ServiceInstance } from '../../../worlds/world/simulated/service/instance.ts';
 import { SqlFiles } from '../../../worlds/world/simulated/service/sql-files.ts';
+import type { Wiring } from '../../../worlds/world/simulated/wiring.ts';
+import { overlay } from '../../programs/tracing/overlay.ts';
 import type { WitnessedCluster } from '../../under-faults/cluster/witnessed-cluster.ts';
 
 /** With the default interval, the heartbeats of this group would double the cost of a run. */
@@ -12,12 +14,16 @@ const NODE = { raft: { heartbeatIntervalMs: 250 } };
  * and links, and so its faults.
  */
 export class CoordinationGroup {
+  /** Whether a worker has taken a part of its service that needs this group. */
+  isUsed = false;
+  readonly #isLeftOut: boolean;
   readonly #cluster: WitnessedCluster;
   readonly #processes = new Map<NodeId, SimulatedProcess>();
   readonly #instances = new Map<NodeId, ServiceInstance<null>>();
 
   /** Create it before the nodes start. */
-  constructor(cluster: WitnessedCluster) {
+  constructor(cluster: WitnessedCluster, isLeftOut: boolean) {
+    this.#isLeftOut = isLeftOut;
     this.#cluster = cluster;
     cluster.world.extensions.push({
       onProcessStart: ({ machine, process }) => {
@@ -28,7 +34,16 @@ export class CoordinationGroup {
     });
   }
 
+  /** The wiring of the workers' clients. If the run leaves the group out, their connections stay silent, and so cost nothing. */
+  get wiring(): Wiring {
+    const { wiring } = this.#cluster.world;
+    if (!this.#isLeftOut) return wiring;
+    const dial: Wiring['dial'] = () => () => ({ queuedBytes: 0, send() {}, close() {} });
+    return overlay(wiring, { dial });
+  }
+
   start(): void {
+    if (this.#isLeftOut) return;
     const { world } = this.#cluster;
     const { bootstrapIds: members, network } = world;
     for (const id of members) {

@@ -53,6 +53,8 @@ export interface CallResponse {
    * `kind` is `answer`, it describes the error, or is empty.
    */
   readonly text: string;
+  /** Replaces a text that would mean nothing to a user, such as the bytes of the tasks that a worker has claimed. */
+  readonly describe?: (() => string) | undefined;
 }
 
 /**
@@ -101,7 +103,10 @@ export function shownCall(call: Call, isDefined: boolean, dateMs: number | undef
     ...(hadFault && { hadFault }),
   };
   if (response === null) return { ...shown, outcome: null };
-  const whole = response.text || (response.kind === 'refused' ? 'no replica accepted it' : 'outcome unknown');
+  const whole =
+    response.describe?.() ||
+    response.text ||
+    (response.kind === 'refused' ? 'no replica accepted it' : 'outcome unknown');
   const answer = call.kind === 'query' && isDefined ? withoutEnvelope(whole) : whole;
   const text = answer.length > SHOWN_LENGTH_MAX ? `${answer.slice(0, SHOWN_LENGTH_MAX)}…` : answer;
   const source = follower === undefined ? '' : `, from the follower ${follower}`;
