@@ -73,7 +73,7 @@ export class QueueWorker {
     // The worker's own calls bypass the fence, so that it can hand back its tasks after the lease has ended.
     this.#keeper = DefinitionKeeper.of(fence?.target ?? target);
     this.#holder = fence?.signal;
-    const { clock, random } = this.#keeper.home;
+    const { clock, random, runTask } = this.#keeper.home;
     this.#clock = clock;
     this.#settings = settings;
     this.#name = callNameOf(settings);
@@ -88,7 +88,7 @@ export class QueueWorker {
       queue,
       clock,
       timeoutMs,
-      handler,
+      handler: runTask === undefined ? handler : (task) => runTask(() => handler(task)),
       checkHolder: () => void this.#holder?.aborted,
       onEnded: (attempt, report, excusedFrom) => {
         this.#attempts.delete(attempt);
