@@ -262,6 +262,8 @@ export type HandshakeRefusal =
 export interface CallerStatus {
   /** The names of the callers that are connected to it, sorted. */
   readonly connected: readonly string[];
+  /** For each of those whose credential expires, the earliest such date in milliseconds. A member of 0.13.0 lacks this field. */
+  readonly expiries?: readonly { readonly name: string; readonly expiresAt: number }[];
   /** The entries of `revoked` that are in effect, sorted. */
   readonly revoked: readonly string[];
   /** Why the latest list of revoked callers could only add to those entries, or null. */

@@ -133,6 +133,12 @@ export interface QueueStatus {
   readonly dead: number;
   /** How long the oldest due task has waited since it became due, by this replica's wall clock. It is 0 if only paused tasks are due, or none. */
   readonly oldestDueMs: number;
+  /** The number of workers that have a lease. A member of 0.13.0 reports neither this nor the next two fields. */
+  readonly workers?: number;
+  /** The number of workers that have long been without a free place, if there are any. See docs/reference/queues.md. */
+  readonly hungWorkers?: number;
+  /** Present while a task is due, and neither the queue nor the task's group has a worker. */
+  readonly lacksWorker?: true;
   /** Present while an operator has paused the whole queue. */
   readonly isPaused?: true;
   /** The number of groups that an operator has paused, if there are any. */

@@ -24,6 +24,8 @@ export interface TaskRow<Payload = unknown> {
   lost?: number | undefined;
   /** The fencing token of the latest attempt, and its worker's lease and round. */
   claim?: readonly [token: number, lease: number, round: number] | undefined;
+  /** The leader's date when the running attempt began. */
+  startedAt?: number | undefined;
   /** Why the task waits, if its other fields would mislead: for a date that a `put` has set, or only for its turn. */
   wait?: 'date' | 'turn' | undefined;
   /** The latest `add` with this id while the task runs. It takes effect when the attempt ends. */
@@ -50,6 +52,14 @@ export const claimOf = ({ claim }: TaskRow): Claim | undefined =>
   claim && { token: claim[0], lease: claim[1], round: claim[2] };
 
 export const storedClaim = ({ token, lease, round }: Claim): TaskRow['claim'] => [token, lease, round];
+
+/**
+ * Returns the date at which a running task began, if that is known. A leader of 0.13.0 writes no such date, and keeps that of an earlier
+ * attempt, which then precedes the date of the retry.
+ */
+export function startOf({ state, startedAt, dueAt }: TaskRow): number | undefined {
+  return state === 'running' && typeof startedAt === 'number' && startedAt >= dueAt ? startedAt : undefined;
+}
 
 /** The limit on the length of an id, and of the name of a group. */
 export const NAME_LENGTH_MAX = 255;
@@ -82,7 +92,7 @@ function flawOfAddition({ group, addedAt, dueAt, order }: Partial<Addition>): Fl
 }
 
 /** The fields that only some tasks have. */
-export const OPTIONAL_FIELDS = ['error', 'losses', 'lost', 'claim', 'wait', 'next'] as const;
+export const OPTIONAL_FIELDS = ['error', 'losses', 'lost', 'claim', 'startedAt', 'wait', 'next'] as const;
 
 /** A field that is set to `undefined` would be stored, and would show in an export. */
 export function without(task: TaskRow, ...fields: readonly (typeof OPTIONAL_FIELDS)[number][]): TaskRow {

@@ -105,6 +105,39 @@ export interface Pause {
   readonly group?: string | undefined;
 }
 
+/** Leaves a running task dead. Its answer is a `StoppedTask`. */
+export interface Stop {
+  readonly action: 'stop-task';
+  readonly table: string;
+  readonly id: string;
+  /** The fencing token of the attempt that the operator has seen. No later attempt is stopped, so the request can be repeated. */
+  readonly token: number;
+}
+
+export interface StoppedTask {
+  readonly isChange: boolean;
+  /** The state afterwards, or null if the task has no row. */
+  readonly state: 'waiting' | 'running' | 'dead' | null;
+}
+
+/** One batch of the ends of a caller's leases. Its answer is an `EndedLeases`. */
+export interface LeaseBatch {
+  readonly action: 'end-leases';
+  readonly caller: string;
+  /** Leaves out the leases with a greater id, which were granted after the operator's preview. */
+  readonly idMax: number;
+  /** The `next` of the previous batch. */
+  readonly after?: number | undefined;
+  /** The number of earlier batches. Only the log of the leader uses it. */
+  readonly offset: number;
+}
+
+export interface EndedLeases {
+  readonly ended: number;
+  /** The id of the last lease, or null if none follows it. */
+  readonly next: number | null;
+}
+
 export interface ChangedPause {
   readonly queue: string;
   readonly isChange: boolean;

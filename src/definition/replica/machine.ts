@@ -109,6 +109,7 @@ export class DefinedMachine implements StateMachine<DefinedCall, unknown, Define
           handlers.leader = leader;
         },
         queues: handlers.holders.queues,
+        tables: handlers,
         inputs: handlers.inputs,
         prepareQuery: (call) => handlers.prepareQuery(call),
         runOf: (call) => handlers.runOf(call),

@@ -3,6 +3,7 @@ import type { MembershipOptions, RequestedChange } from '../../common/requests/m
 import type { RequestOptions } from '../../common/requests/request.ts';
 import type { ConsistencyCheck, RepairStateOptions, StateRepaired } from '../../common/status/consistency.ts';
 import type { NodeStatus } from '../../common/status/node-status.ts';
+import type { Metrics } from '../../metrics/catalogue.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import type { Configuration } from '../../raft/membership/configuration.ts';
@@ -14,6 +15,7 @@ export interface AdminTarget {
   /** The public methods of the `RaftNode`. Importing the class would form a cycle. */
   readonly node: {
     status(): NodeStatus;
+    metrics(): Metrics;
     changeMembership(change: RequestedChange, options: MembershipOptions): Promise<Configuration>;
     abortMembershipChange(options: RequestOptions): Promise<Configuration>;
     transferLeadership(to: NodeId | null, options: RequestOptions): Promise<LeaderAddress>;

@@ -1,7 +1,5 @@
 import type { DefinitionStatus, NodeStatus } from '../../common/status/node-status.ts';
-
-/** This mark replaces a text, so that the status keeps its form, and `kontiki status` all of its notes. */
-const WITHHELD = '[needs admin:read]';
+import { WITHHELD } from '../../common/status/withheld.ts';
 
 /** Returns the status for the grant `admin:status`. The ids of tasks and timers are the application's data, and its errors may quote more. */
 export function monitoredStatus(status: NodeStatus): NodeStatus {

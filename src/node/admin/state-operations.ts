@@ -24,6 +24,16 @@ export async function correctState(parts: AnyNodeParts, call: AdminCall): Promis
   return hooksOf(parts).correct(asked, call);
 }
 
+export function describeState(parts: AnyNodeParts, call: AdminCall): unknown {
+  const { request } = operatorCallOf(call);
+  return hooksOf(parts).describe(request, call);
+}
+
+export async function browseState(parts: AnyNodeParts, call: AdminCall): Promise<unknown> {
+  const { request } = operatorCallOf(call);
+  return hooksOf(parts).browse(request, call);
+}
+
 function hooksOf({ replica, plugin, settings }: AnyNodeParts): OperatorHooks {
   replica.refuseWhenStopped();
   if (plugin?.operator !== undefined) return plugin.operator;

@@ -10,6 +10,7 @@ const BATCHED: ReadonlyMap<unknown, string> = new Map([
   ['import', 'imports rows into the table'],
   ['retry-tasks', 'retries dead tasks of the queue'],
   ['delete-tasks', 'deletes dead tasks of the queue'],
+  ['end-leases', 'ends the leases of the caller'],
 ]);
 
 const PAUSES: ReadonlyMap<unknown, string> = new Map([
@@ -26,9 +27,9 @@ export function adminLog(logger: PlainLogger): (event: AdminCallEvent) => void {
   const series = new Set<string>();
   const beginsSeries = (
     { caller, group }: AdminCallEvent,
-    { action, table, offset }: Record<string, unknown>,
+    { action, table, caller: holder, offset }: Record<string, unknown>,
   ): boolean => {
-    const id = `${caller.address} ${group} ${action} ${formatValue(table)}`;
+    const id = `${caller.address} ${group} ${action} ${formatValue(table ?? holder)}`;
     if (offset !== 0 && series.has(id)) return false;
     if (series.size >= SERIES_MAX) series.clear();
     series.add(id);
@@ -40,18 +41,22 @@ export function adminLog(logger: PlainLogger): (event: AdminCallEvent) => void {
     const { action, table } = request;
     const change = phase === 'started' ? null : describeChange(request);
     if (BATCHED.has(action) && phase === 'started' && beginsSeries(event, request))
-      logger.warn(event, `${describeCaller(caller)} ${BATCHED.get(action)} ${quoted(table)}`);
+      logger.warn(
+        event,
+        `${describeCaller(caller)} ${BATCHED.get(action)} ${quoted(table ?? request.caller)}`,
+      );
     else if (change !== null) logger.warn(event, `${change}: ${describeAdminCall(event)}`);
     else logger.info(event, describeAdminCall(event));
   };
 }
 
 /** Describes an action that changes data in one call. Returns null for any other. */
-function describeChange({ action, table, key, group }: Record<string, unknown>): string | null {
+function describeChange({ action, table, key, group, id }: Record<string, unknown>): string | null {
   if (action === 'put' || action === 'delete') {
     const row = Array.isArray(key) ? `the row ${key.map(quoted).join(', ')} of ` : '';
     return `${action} of ${row}${quoted(table)}`;
   }
+  if (action === 'stop-task') return `stop of the task ${quoted(id)} of the queue ${quoted(table)}`;
   const part = group === undefined ? '' : `the group ${quoted(group)} of `;
   return PAUSES.has(action) ? `${PAUSES.get(action)} of ${part}the queue ${quoted(table)}` : null;
 }

@@ -11,9 +11,13 @@ export interface TimeGlobals {
   readonly Date: { now(): number };
 }
 
+/** Marks the clocks that are not simulated. The symbol is registered, because a program can hold two copies of the library. */
+const SYSTEM = Symbol.for('kontiki.systemClock');
+
 /** Returns a `Clock` that uses the system clocks and Node's event loop. */
 export function nodeClock(globals: TimeGlobals = globalThis): Clock {
   return {
+    ...{ [SYSTEM]: true },
     now: () => globals.performance.now(),
     wall: () => globals.Date.now(),
     setTimer(delayMs, callback) {
@@ -39,6 +43,8 @@ export function nodeClock(globals: TimeGlobals = globalThis): Clock {
     slices: globals === globalThis ? slices : sharedSlices((callback) => globals.setImmediate(callback)),
   };
 }
+
+export const isSystemClock = (clock: Clock): boolean => SYSTEM in clock;
 
 const schedulers = new WeakMap<object, SliceScheduler>();
 

@@ -45,8 +45,14 @@ export class ConnectedCallers {
   status(): CallerStatus {
     this.#reloadIfDue();
     const { entries, problem } = this.#revocations;
-    const names = new Set(this.#connections.values().map(({ name }) => name));
-    return { connected: [...names].sort(), revoked: entries, revokedProblem: problem };
+    const dates = new Map<string, number>();
+    for (const { name, expiresAt } of this.#connections.values())
+      dates.set(name, Math.min(dates.get(name) ?? Infinity, expiresAt ?? Infinity));
+    const connected = [...dates.keys()].sort();
+    const expiries = connected
+      .map((name) => ({ name, expiresAt: dates.get(name) as number }))
+      .filter(({ expiresAt }) => expiresAt !== Infinity);
+    return { connected, expiries, revoked: entries, revokedProblem: problem };
   }
 
   #recheckLater(): void {

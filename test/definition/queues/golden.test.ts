@@ -15,7 +15,7 @@ async function record() {
   call('add', [null, { when: 1000, group: 'g' }]);
   const [, [owner]] = call('#lease', ['grant', 5000, null], { format: 3, caller: 'agent' });
   call('take', 'a', { format: 3, lease: owner });
-  const [, [worker]] = call('#lease', ['grant', 10_000, 'mail']);
+  const [, [worker]] = call('#lease', ['grant', 10_000, 'mail', ['web-1:7', 3, null]]);
   call('mail/', [worker, 1, 3, []]);
   const [token] = replica.db.mail.get('done').claim;
   call('finish', undefined, { format: 3, task: ['mail', 'done', token] });
@@ -39,8 +39,10 @@ async function restored() {
   return replica;
 }
 
-it('tasks, leases and tokens are written as in the golden file', async () => {
-  expect(await record()).toEqual(await golden());
+it('tasks, leases, tokens, groups and stopped claims are written as in the latest golden file', async () => {
+  const recordAll = async () => ({ first: await record(), additions: await recordAdditions() });
+  const make = async () => `${JSON.stringify(await recordAll(), null, 2)}\n`;
+  expect(await recordAll()).toEqual(JSON.parse(String(await goldenFile('definition/queues-3.json', make))));
 });
 
 /** Leaves the fields and the tables that groups, stopped claims and `taskEnded` have added. */
@@ -69,10 +71,9 @@ function startOrdered() {
   return LoneReplica.start(office({ ordered: true }, { taskEnded }), 1);
 }
 
-it('groups, stopped claims and deferred ends are written as in their golden file, and continue from it', async () => {
+it('groups, stopped claims and deferred ends continue from their golden file', async () => {
   const make = async () => `${JSON.stringify(await recordAdditions(), null, 2)}\n`;
   const recorded = JSON.parse(String(await goldenFile('definition/queues-2.json', make)));
-  expect(await recordAdditions()).toEqual(recorded);
 
   const replica = await startOrdered();
   await replica.machine.restore([Buffer.from(recorded.snapshot, 'hex')], { version: 1 });

@@ -33,6 +33,9 @@ const cases = [
   ['retry-leaves-the-order', 1, 'order-kept', /was claimed before the waiting task/],
   ['failed-task-ended-is-dropped', 6, 'ends-reported', /^the call of `taskEnded` .* is left/],
   ['task-ended-runs-twice', 1, 'ends-reported', /has no such end left/],
+  ['stop-ends-a-later-attempt', 1, 'stops-obeyed', /which is over, has answered/],
+  ['operator-ends-later-leases', 1, 'stops-obeyed', /has ended the leases .* in place of/],
+  ['failed-task-keeps-its-start', 1, 'tasks-shown', /with the start/],
 ] as const;
 
 /** These mutants show only in a scenario with that setting. */

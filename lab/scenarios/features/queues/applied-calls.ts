@@ -2,7 +2,13 @@ import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
 import type { Envelope, Outcome } from '../../../../src/definition/base/envelope.ts';
 import type { AddOptions } from '../../../../src/definition/declaration/queue.ts';
 import type { TaskRow } from '../../../../src/definition/declaration/task-row.ts';
-import type { Import, Pause, TaskBatch } from '../../../../src/definition/protocol/admin.ts';
+import type {
+  Import,
+  LeaseBatch,
+  Pause,
+  Stop,
+  TaskBatch,
+} from '../../../../src/definition/protocol/admin.ts';
 import { outcomeOf, type WritesEntry } from '../../../../src/definition/protocol/writes-entry.ts';
 import type {
   Draft,
@@ -14,7 +20,8 @@ import type { Job } from './depot.ts';
 
 export type ImportedTask = TaskRow<Job> | (AddOptions & { readonly id: string; readonly payload: Job });
 /** Kontiki ignores the field `rows`, from which the model repeats an import. */
-export type OperatorRequest = TaskBatch | Pause | (Import & { readonly rows: readonly ImportedTask[] });
+export type OperatorRequest =
+  TaskBatch | Pause | Stop | LeaseBatch | (Import & { readonly rows: readonly ImportedTask[] });
 
 export type Cause =
   | { readonly kind: 'command'; readonly call: Envelope }

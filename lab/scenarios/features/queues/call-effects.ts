@@ -1,9 +1,17 @@
 // Applies the accepted calls of handlers and operators to the model.
 
 import type { TaskRow } from '../../../../src/definition/declaration/task-row.ts';
-import type { ChangedTasks, ImportedBatch, TaskBatch } from '../../../../src/definition/protocol/admin.ts';
+import type {
+  ChangedTasks,
+  ImportedBatch,
+  LeaseBatch,
+  Stop,
+  StoppedTask,
+  TaskBatch,
+} from '../../../../src/definition/protocol/admin.ts';
 import type { ImportedTask, OperatorRequest } from './applied-calls.ts';
 import type { Job, Step } from './depot.ts';
+import { claimName } from './holdings.ts';
 import type { ModelTask, TaskModel } from './task-model.ts';
 import type { Verdicts } from './verdicts.ts';
 
@@ -53,14 +61,30 @@ function applyPut(
   model.put(task, state, dueMs > dateMs ? dueMs : null, isOwn);
 }
 
-export function applyOperator(setting: CallSetting, request: OperatorRequest, answer: unknown): void {
+export function applyOperator(
+  setting: CallSetting,
+  request: Exclude<OperatorRequest, LeaseBatch>,
+  answer: unknown,
+): void {
   const { paused } = setting.model.state;
   if (request.action === 'import') {
     const { added, equal, differing } = answer as ImportedBatch;
     for (const row of request.rows.slice(0, added + equal + differing)) applyImport(setting, row);
   } else if (request.action === 'pause-tasks') paused.add(request.group);
   else if (request.action === 'resume-tasks') paused.delete(request.group);
+  else if (request.action === 'stop-task') applyStop(setting, request, answer as StoppedTask);
   else applyBatch(setting, request as TaskBatch, answer as ChangedTasks);
+}
+
+function applyStop({ model, verdicts, rows }: CallSetting, { id, token }: Stop, answer: StoppedTask): void {
+  const isRunning = model.isRunning(id, token);
+  verdicts.require(
+    'stops-obeyed',
+    answer.isChange === isRunning && answer.state === (rows.get(id)?.state ?? null),
+    () =>
+      `the stop of ${claimName(id, token)}, which ${isRunning ? 'lasts' : 'is over'}, has answered ${JSON.stringify(answer)}`,
+  );
+  if (isRunning) model.put(model.state.tasks.get(id) as ModelTask, 'dead', null, false);
 }
 
 function applyImport({ model, dateMs }: CallSetting, row: ImportedTask): void {

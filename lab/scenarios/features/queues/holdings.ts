@@ -27,6 +27,8 @@ export class Holdings {
   readonly #begun = new Set<string>();
   readonly #inUse = new Map<string, Holding>();
   readonly #released = new Set<string>();
+  /** An operator has ended these, of which their holders learn only later. */
+  readonly #taken = new Set<string>();
   /** The time at which each claim was stopped from outside. */
   readonly #stoppedAtMs = new Map<string, number>();
 
@@ -51,7 +53,12 @@ export class Holdings {
     return this.#stoppedAtMs.get(name);
   }
 
+  onTakenAway(name: string): void {
+    this.#taken.add(name);
+  }
+
   onReleased(name: string): void {
+    if (this.#taken.has(name)) return;
     this.#released.add(name);
     const holding = this.#inUse.get(name);
     if (holding?.hasHeard !== undefined && holding.holder.isAwake())

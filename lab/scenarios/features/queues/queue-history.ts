@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Envelope, originOf } from '../../../../src/definition/base/envelope.ts';
 import type { TaskRow } from '../../../../src/definition/declaration/task-row.ts';
+import type { EndedLeases, LeaseBatch } from '../../../../src/definition/protocol/admin.ts';
 import type { Report, Round, RoundAnswer } from '../../../../src/definition/protocol/queues.ts';
 import { LEASES_TABLE, type LeaseRow } from '../../../../src/definition/replica/leases/lease-table.ts';
 import type { Database } from '../../../../src/definition/tables/database.ts';
@@ -91,11 +92,12 @@ export class QueueHistory {
     this.rows = this.#rowsIn<Task>(database, QUEUE);
     const earlierEnds = new Set(this.model.state.ends);
     const call = this.calls.take(entry);
-    if (call !== undefined) this.#apply(call);
+    const leases = this.#rowsIn<LeaseRow>(database, LEASES_TABLE);
+    if (call !== undefined) this.#apply(call, leases);
     const acts: Act[] = [];
     for (const store = database.store('acts'); this.#acts < (store?.size ?? 0); this.#acts += 1)
       acts.push(store?.get(this.#acts) as Act);
-    this.#onLeases(this.#rowsIn<LeaseRow>(database, LEASES_TABLE), acts);
+    this.#onLeases(leases, acts);
     this.model.settle();
     for (const id of new Set([...this.rows.keys(), ...this.model.state.tasks.keys()])) this.#compare(id);
     this.#checkEnds(acts, earlierEnds);
@@ -113,17 +115,39 @@ export class QueueHistory {
     return new Map(rows.map((row) => [row.id, row]));
   }
 
-  #apply({ cause, outcome, dateMs }: AppliedCall): void {
+  #apply({ cause, outcome, dateMs }: AppliedCall, leases: Leases): void {
     const { model, rows } = this;
     const setting: CallSetting = { model, rows, dateMs, verdicts: this.#verdicts };
     if (cause.kind === 'command') this.#checkFence(cause.call, outcome);
     if (outcome[0] === 0) return;
-    if (cause.kind === 'operator') applyOperator(setting, cause.request, outcome[1]);
-    else if (cause.kind === 'command') this.#applyCommand(setting, cause.call, outcome[1]);
+    if (cause.kind === 'operator') {
+      if (cause.request.action === 'end-leases')
+        this.#applyLeaseBatch(cause.request, outcome[1] as EndedLeases, leases);
+      else applyOperator(setting, cause.request, outcome[1]);
+    } else if (cause.kind === 'command') this.#applyCommand(setting, cause.call, outcome[1]);
     else if (cause.name.startsWith('add:')) {
       const serial = Number(cause.name.slice('add:'.length));
       model.add(timedId(serial), model.newAddition(serial, undefined, 0, dateMs));
     }
+  }
+
+  /** @param leases - The leases after the entry. */
+  #applyLeaseBatch({ caller, idMax }: LeaseBatch, answer: EndedLeases, leases: Leases): void {
+    const lasting = [...this.leases.values()].filter(({ ttlMs }) => ttlMs > 0);
+    const meant = lasting
+      .filter((one) => one.caller === caller && one.id <= (answer.next ?? idMax))
+      .map(({ id }) => id);
+    const ended = lasting.map(({ id }) => id).filter((id) => !leases.get(id)?.ttlMs);
+    this.#verdicts.require(
+      'stops-obeyed',
+      isDeepStrictEqual(ended, meant) && answer.ended === meant.length,
+      () => `an operator has ended the leases [${ended}] in place of [${meant}], and counted ${answer.ended}`,
+    );
+    const { tasks, stopped } = this.model.state;
+    for (const id of ended) this.#holdings.onTakenAway(leaseName(id));
+    for (const claim of [...tasks.values().map((task) => task.claim), ...stopped.values()])
+      if (claim !== undefined && ended.includes(claim.lease))
+        this.#holdings.onTakenAway(claimName(claim.id, claim.token));
   }
 
   #applyCommand(setting: CallSetting, call: Envelope, result: unknown): void {
@@ -265,6 +289,8 @@ export class QueueHistory {
     }
     require('adds-run', row.payload.serial === task.serial && row.group === task.group);
     require('attempts-counted', row.state === task.state && row.attempts === task.attempts);
+    require('tasks-shown', (row.state === 'running') ===
+      (row.startedAt !== undefined), `, with the start ${row.startedAt}`);
     if (hasDate(task))
       require('dates-obeyed', row.dueAt ===
         task.notBeforeMs, ` with a date ${task.notBeforeMs - row.dueAt} ms later`);

@@ -19,7 +19,11 @@ const PROPERTIES = {
     '`taskEnded` takes effect once for each success and each death, and in the same entry unless it fails',
   'fence-holds':
     'A command through a task or a lease takes effect just while that claim or lease lasts, each claim starts one attempt, and `leaseEnded` runs once',
-  'signals-precede': 'The signal of a task or a lease aborts before the cluster releases it',
+  'signals-precede':
+    'The signal of a task or a lease aborts before the cluster releases it, unless an operator has ended the lease',
+  'stops-obeyed':
+    'An operator stops just the attempt that the request names, and ends just the leases that the caller had at the preview',
+  'tasks-shown': 'A task has a start just while it runs, and a page has only tasks that pass its filters',
   'tokens-rise': 'The tokens of each entry are greater than those of all earlier entries',
   'backlog-drains':
     'Once the faults have ended, every task that is due succeeds or dies, every worker can close, and every lease ends',

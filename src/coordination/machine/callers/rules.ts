@@ -122,6 +122,9 @@ function checkQuery(rights: Rights, query: CoordinationQuery): void {
     case 'grants':
       requireLeases(rights);
       break;
+    case 'owned':
+      requireGrant(rights.isAdmin, 'admin', '*');
+      break;
     case 'status':
       requireGrant(rights.isMonitor, 'admin', 'status');
       break;

@@ -13,13 +13,14 @@ import { isInstance } from '../../../platform/thrown-value.ts';
 import { sleep } from '../../../platform/timer.ts';
 import { type DefinedCall, type Envelope, ORIGINAL_FORMAT } from '../../base/envelope.ts';
 import { withModeAdvice } from '../../base/refusals.ts';
-import { LEASE_CALL, type LeaseAnswer, type LeaseCall } from '../../protocol/leases.ts';
+import { LEASE_CALL, type LeaseAnswer, type LeaseCall, type WorkerLabel } from '../../protocol/leases.ts';
 import { failureIn } from '../../protocol/writes-entry.ts';
 import type { CallTarget } from '../call-target.ts';
 
 interface Grant extends RequestOptions {
   /** The queue whose worker asks for the lease, or null. */
   readonly queue: string | null;
+  readonly worker?: WorkerLabel;
 }
 
 type Connection = LeaseConnection & { isClosed: boolean };
@@ -108,7 +109,11 @@ export class DefinitionKeeper extends LeaseKeeper<Connection, Grant> {
   }
 
   protected async proposeGrant(ttlMs: number, options: Grant, pin: Pin): Promise<number> {
-    const [id] = await this.#call(['grant', ttlMs, options.queue], options);
+    const { queue, worker } = options;
+    const [id] = await this.#call(
+      worker ? ['grant', ttlMs, queue, worker] : ['grant', ttlMs, queue],
+      options,
+    );
     pin.clusterId = this.target.clusterId ?? null;
     return id as number;
   }

@@ -5,6 +5,8 @@ import { backoffMs } from '../../../platform/backoff.ts';
 import { bufferOf } from '../../../platform/bytes/buffer-of.ts';
 import type { Clock } from '../../../platform/clock.ts';
 import { onAbort } from '../../../platform/on-abort.ts';
+import { isSystemClock } from '../../../platform/system/node-clock.ts';
+import { processName } from '../../../platform/system/node-machine.ts';
 import { isInstance, messageOf } from '../../../platform/thrown-value.ts';
 import { sleep, Timer } from '../../../platform/timer.ts';
 import { type DefinedCall, ORIGINAL_FORMAT } from '../../base/envelope.ts';
@@ -196,8 +198,14 @@ export class QueueWorker {
 
   /** The signals of a lease's tasks abort before the revocation, and before the expiry, so they do before any other claim. */
   async #serveOneLease(): Promise<void> {
-    const { queue, ttlMs = DEFAULT_TTL_MS } = this.#settings;
-    await using lease = await this.#keeper.grant(ttlMs, true, { queue, signal: this.#closing.signal });
+    const { queue, concurrency, group = null, ttlMs = DEFAULT_TTL_MS } = this.#settings;
+    // The log of a simulation must not depend on the machine that runs it.
+    const worker = [isSystemClock(this.#clock) ? processName() : '', concurrency, group] as const;
+    await using lease = await this.#keeper.grant(ttlMs, true, {
+      queue,
+      worker,
+      signal: this.#closing.signal,
+    });
     this.#lease = lease;
     onAbort(lease.signal, (reason) => {
       this.#reports.onOutage();

@@ -13,7 +13,7 @@ import { operatorRows } from '../../tables/row-limits.ts';
 import { decodeRow } from '../../tables/row-reader.ts';
 import { type Encoded, encodeRow, itemOf } from '../../tables/row-writer.ts';
 import type { Store } from '../../tables/store.ts';
-import { CELL_KEY, partsOf, rangeOf } from './selection.ts';
+import { CELL_KEY, partsOf, rangeOf, unknownRequest } from './selection.ts';
 import { checkFields } from './task-rows.ts';
 import { declarationOf, findTable, scratchCopyOf, type Tables } from './visible-tables.ts';
 
@@ -61,8 +61,7 @@ function write(tables: Tables, { request, data }: OperatorCall): Preview {
   try {
     if (correction.action === 'put' && data !== undefined) key = put(tables, store, data);
     else if (correction.action === 'delete') key = remove(tables, store, kind === 'cell' ? CELL_KEY : named);
-    else
-      throw new InvalidOptions(['this member does not know the request; use the `kontiki` of its release']);
+    else throw unknownRequest();
   } finally {
     tables.database.throwIfWriteFailed();
   }

@@ -3,15 +3,10 @@
 // dead, or has died again with a token above `tokenMax`.
 import { CommandRefused, InvalidOptions } from '../../../common/errors.ts';
 import { claimOf, flawOf, type TaskRow } from '../../declaration/task-row.ts';
-import {
-  type ChangedTasks,
-  type DeadTasks,
-  EXAMPLES_MAX,
-  type KeyParts,
-  type TaskBatch,
-  type TaskSurvey,
-} from '../../protocol/admin.ts';
-import { decodeTask } from '../../protocol/stored-task.ts';
+import type { ChangedTasks, DeadTasks, KeyParts, TaskBatch, TaskSurvey } from '../../protocol/admin.ts';
+import type { Pages, SurveyStep } from '../../protocol/inspection.ts';
+import { decodeTask, glanceAtTask } from '../../protocol/stored-task.ts';
+import { SurveyTotals } from '../../protocol/survey-totals.ts';
 import { PREFIX_END, sortKey } from '../../tables/sort-key.ts';
 import { add } from '../queues/queue-methods.ts';
 import { describeDead } from '../queues/queue-status.ts';
@@ -23,10 +18,10 @@ type Entry = readonly [entry: string, row: string];
 
 /** A batch, or a step of a survey, examines no more than this, so that it takes about one slice. */
 const STEP = { rowsMax: 500, bytesMax: 256 * 1024 };
+/** A read that skips the payloads can examine this much in that time. */
+export const SCAN = { rowsMax: 4000, bytesMax: 4 * 2 ** 20 };
 /** An entry needs at most this much for a task besides its row and its key. */
 const WRITE_BYTES = 32;
-/** Errors can all differ, as when they hold an id. A survey counts only those that it meets first. */
-const ERRORS_MAX = 1000;
 /** In the index `state`, the entry of a dead task is this text and the sort key of its row. */
 const DEAD = `${sortKey(['dead'])}\0`;
 
@@ -35,7 +30,14 @@ export function isTaskBatch(request: object): request is TaskBatch {
   return action === 'retry-tasks' || action === 'delete-tasks';
 }
 
-/** Later writes do not affect the answer. @throws InvalidOptions */
+/** Examines the dead tasks that follow the key `after`. @throws InvalidOptions */
+export function surveyStep(queues: Tables, request: Parameters<Pages['survey']>[0]): SurveyStep {
+  const index = findQueue(queues, request.table).store.treeOf('state');
+  const { step, isLast } = stepOf(index.entries(...rangeOf(request, request.after)), SCAN);
+  return { ...surveyOf(step, request, index.count(DEAD, DEAD + PREFIX_END)), next: nextOf(step, isLast) };
+}
+
+/** The command line of 0.13.0 asks for all steps in one call. Later writes do not affect the answer. @throws InvalidOptions */
 export function surveyDeadTasks(queues: Tables, selection: DeadTasks): Iterable<TaskSurvey> {
   const index = findQueue(queues, selection.table).store.treeOf('state').clone();
   const entries = index.entries(...rangeOf(selection));
@@ -46,7 +48,10 @@ export function surveyDeadTasks(queues: Tables, selection: DeadTasks): Iterable<
 export function changeDeadTasks(queues: Tables, batch: TaskBatch): ChangedTasks {
   const queue = findQueue(queues, batch.table);
   const entries = queue.store.treeOf('state').entries(...rangeOf(batch, batch.after));
-  const { step, isLast } = stepOf(entries, Math.min(STEP.bytesMax, queue.entryBytesMax / 4));
+  const { step, isLast } = stepOf(entries, {
+    ...STEP,
+    bytesMax: Math.min(STEP.bytesMax, queue.entryBytesMax / 4),
+  });
   const counts = { changed: 0, skipped: 0 };
   for (const [entry, row] of step) {
     const [key, task] = [entry.slice(DEAD.length), decodeTask(row)];
@@ -57,8 +62,11 @@ export function changeDeadTasks(queues: Tables, batch: TaskBatch): ChangedTasks 
         : retry(queues, queue, key, task);
     counts[isChanged ? 'changed' : 'skipped'] += 1;
   }
-  return { ...counts, next: isLast ? null : partsOf((step.at(-1) as Entry)[0].slice(DEAD.length)) };
+  return { ...counts, next: nextOf(step, isLast) };
 }
+
+const nextOf = (step: readonly Entry[], isLast: boolean): KeyParts | null =>
+  isLast ? null : partsOf((step.at(-1) as Entry)[0].slice(DEAD.length));
 
 /** Adds the task again, with all its attempts. Returns false for a row that the queue does not take. */
 function retry({ database }: Tables, queue: TaskTable, key: string, task: TaskRow): boolean {
@@ -75,32 +83,30 @@ function retry({ database }: Tables, queue: TaskTable, key: string, task: TaskRo
 }
 
 function* surveysOf(entries: Iterator<Entry>, selection: DeadTasks, dead: number): Generator<TaskSurvey> {
-  const totals = { dead, examined: 0, matching: 0, tokenMax: 0 };
-  const errors = new Map<string, { error: string; id: string; count: number }>();
-  const count = (task: TaskRow): void => {
-    const described = describeDead(task);
-    totals.matching += 1;
-    totals.tokenMax = Math.max(totals.tokenMax, tokenOf(task));
-    const known = errors.get(described.error);
-    if (known !== undefined) known.count += 1;
-    else if (errors.size < ERRORS_MAX) errors.set(described.error, { ...described, count: 1 });
-  };
+  const totals = new SurveyTotals();
   for (;;) {
-    const { step, isLast } = stepOf(entries, STEP.bytesMax);
-    const tasks = step.map(([, row]) => decodeTask(row));
-    for (const task of tasks) if (matches(task, selection)) count(task);
-    totals.examined += step.length;
-    if (isLast) break;
-    yield { ...totals, errors: [] };
+    const { step, isLast } = stepOf(entries, STEP);
+    totals.add(surveyOf(step, selection, dead));
+    yield totals.result(isLast);
+    if (isLast) return;
   }
-  const frequent = [...errors.values()].sort((a, b) => b.count - a.count).slice(0, EXAMPLES_MAX);
-  yield { ...totals, errors: frequent };
+}
+
+function surveyOf(step: readonly Entry[], selection: DeadTasks, dead: number): TaskSurvey {
+  const tasks = step.map(([, row]) => glanceAtTask(row)).filter((task) => matches(task, selection));
+  const errors = new Map<string, { error: string; id: string; count: number }>();
+  for (const one of tasks.map(describeDead)) errors.getOrInsert(one.error, { ...one, count: 0 }).count += 1;
+  const tokenMax = tasks.reduce((max, task) => Math.max(max, tokenOf(task)), 0);
+  return { dead, examined: step.length, matching: tasks.length, tokenMax, errors: [...errors.values()] };
 }
 
 /** Takes the next entries, and at least one unless none is left. */
-function stepOf(entries: Iterator<Entry>, bytesMax: number): { step: Entry[]; isLast: boolean } {
+function stepOf(
+  entries: Iterator<Entry>,
+  { rowsMax, bytesMax }: typeof STEP,
+): { step: Entry[]; isLast: boolean } {
   const step: Entry[] = [];
-  for (let bytes = 0; step.length < STEP.rowsMax && bytes < bytesMax;) {
+  for (let bytes = 0; step.length < rowsMax && bytes < bytesMax;) {
     const { done, value } = entries.next();
     if (done) return { step, isLast: true };
     step.push(value);
@@ -109,7 +115,7 @@ function stepOf(entries: Iterator<Entry>, bytesMax: number): { step: Entry[]; is
   return { step, isLast: false };
 }
 
-function matches(task: TaskRow, { group, error, tokenMax = Infinity }: DeadTasks): boolean {
+export function matches(task: TaskRow, { group, error, tokenMax = Infinity }: DeadTasks): boolean {
   return (
     (group === undefined || task.group === group) &&
     (error === undefined || describeDead(task).error.includes(error)) &&

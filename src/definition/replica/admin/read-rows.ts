@@ -5,6 +5,8 @@ import type { Cell } from '../../declaration/tables.ts';
 import type { IndexSelection, ReadRequest, Selection, TableSummary } from '../../protocol/admin.ts';
 import { hasUnindexedRow } from '../../tables/indexes.ts';
 import { type Encoded, encodeRow, itemOf } from '../../tables/row-writer.ts';
+import type { Store } from '../../tables/store.ts';
+import type { Tree } from '../../tables/tree.ts';
 import { previewOf } from './corrections.ts';
 import { surveyDeadTasks } from './dead-tasks.ts';
 import { checkImport } from './import-check.ts';
@@ -36,8 +38,15 @@ function select(tables: Tables, selection: Selection): Iterable<unknown> {
 
 /** The summary counts only the selected rows, because an index can leave rows out. */
 function selectByIndex(tables: Tables, selection: IndexSelection): Iterable<unknown> {
-  const { table, index } = selection;
-  const { summary, store } = findTable(tables, table);
+  const { summary, store } = findTable(tables, selection.table);
+  const entries = readableIndex(store, selection.index).clone();
+  const { from, to } = indexRangeOf(selection);
+  return chunksOf({ ...summary, rows: entries.count(from, to) }, entries.entries(from, to), rowKeyIn);
+}
+
+/** @throws InvalidOptions if the table has no such index, or CommandRefused if the index lacks a row. */
+export function readableIndex(store: Store, index: string): Tree {
+  const table = store.name;
   const names = store.indexesWhere(() => true);
   if (!names.includes(index)) {
     const known = names.length === 0 ? '' : `; its indexes are ${names.join(', ')}`;
@@ -48,9 +57,7 @@ function selectByIndex(tables: Tables, selection: IndexSelection): Iterable<unkn
       `the index ${table}.${index} cannot be read, because it fails for a stored row. \`kontiki status\` says what to do`,
       { reason: 'invalid-value' },
     );
-  const entries = store.treeOf(index).clone();
-  const { from, to } = indexRangeOf(selection);
-  return chunksOf({ ...summary, rows: entries.count(from, to) }, entries.entries(from, to), rowKeyIn);
+  return store.treeOf(index);
 }
 
 /** The rows are evenly spaced, because old and new rows often have different shapes. */

@@ -16,6 +16,10 @@ export function unknownTable(name: unknown, names: readonly string[], place: str
   return new InvalidOptions([`${place} has no table ${String(name)}${hint}`]);
 }
 
+export function unknownRequest(): InvalidOptions {
+  return new InvalidOptions(['this member does not know the request; use the `kontiki` of its release']);
+}
+
 /** Returns the selected sort keys, from `from` up to `to`, exclusive. @throws InvalidOptions */
 export function rangeOf(
   { table, key, prefix }: Selection,
@@ -53,6 +57,9 @@ export function partsOf(key: string): KeyParts {
   }
   return parts;
 }
+
+/** Returns the sort key of the first part of a key. */
+export const firstPartOf = (key: string): string => key.slice(0, endOfPart(key, 0));
 
 /** Returns the position after the part that begins at `from`. */
 function endOfPart(key: string, from: number): number {

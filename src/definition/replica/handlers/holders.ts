@@ -37,16 +37,16 @@ export class Holders {
   readonly tokens: Tokens;
   readonly queues = new Map<string, TaskTable>();
   readonly ended: EndedTasks;
+  readonly leases: LeaseTable;
   readonly #plan: Plan;
   readonly #parts: Parts;
-  readonly #leases: LeaseTable;
 
   constructor(plan: Plan, parts: Parts) {
     const { database } = parts;
     this.#plan = plan;
     this.#parts = parts;
     this.tokens = new Tokens(database);
-    this.#leases = new LeaseTable(database, this.tokens, plan.leaseEnded !== undefined, (lease, meta) =>
+    this.leases = new LeaseTable(database, this.tokens, plan.leaseEnded !== undefined, (lease, meta) =>
       this.#release(lease, meta),
     );
     const newId = (): string => parts.leader().newStamp().seed.slice(0, 24);
@@ -79,7 +79,8 @@ export class Holders {
    * @throws CommandFailed if this code lacks the queue. Its tasks then wait for a leader that has it.
    */
   commandOf(name: string, meta: CallMeta, origin: Origin): Handler | undefined {
-    if (name === LEASE_CALL) return (_, input) => this.#leases.command(input, meta, origin);
+    if (name === LEASE_CALL)
+      return (_, input) => this.leases.command(input, meta, origin, this.#parts.leader().entryBytesMax);
     const address = addressIn(name);
     if (address === null) return undefined;
     if (this.queues.has(address.queue)) return (_, input) => this.#round(address, input, meta, origin);
@@ -102,7 +103,7 @@ export class Holders {
    * @throws CommandRefused if the lease or the attempt is over, or CommandFailed if this code lacks the queue.
    */
   checkFence(origin: Origin, meta: CallMeta): void {
-    if (origin.lease !== undefined && this.#leases.find(origin.lease, meta, origin) === undefined)
+    if (origin.lease !== undefined && this.leases.find(origin.lease, meta, origin) === undefined)
       throw fenced('lease');
     if (origin.task === undefined) return;
     const [queue, id, token] = origin.task;
@@ -110,21 +111,21 @@ export class Holders {
     if (table === undefined) throw new CommandFailed(lacksQueue(queue), { reason: 'unknown-command' });
     const task = table.get(id);
     const claim = task?.state === 'running' ? claimOf(task) : undefined;
-    if (claim?.token !== token || this.#leases.find(claim.lease, meta, origin) === undefined)
+    if (claim?.token !== token || this.leases.find(claim.lease, meta, origin) === undefined)
       throw fenced('task');
   }
 
   /** Called when the timer of a lease fires. */
   expire(lease: number, meta: CallMeta): void {
-    this.#leases.end(lease, meta);
+    this.leases.end(lease, meta);
   }
 
   #round({ queue, group }: QueueAddress, input: unknown, meta: CallMeta, origin: Origin): RoundAnswer {
     if (!isRound(input)) throw malformedCall();
-    const lease = this.#leases.find(input[0], meta, origin);
+    const lease = this.leases.find(input[0], meta, origin);
     if (lease === undefined) throw fenced('lease');
     if (lease.queue !== queue) throw malformedCall();
-    const putLease = (row: LeaseRow): void => this.#leases.put(row);
+    const putLease = (row: LeaseRow): void => this.leases.put(row);
     // The worker's lease is of this cluster, so only an older token needs a look.
     const isOfCluster = (token: number): boolean => token > lease.id || this.tokens.isOfCluster(token, meta);
     const caller = {
@@ -133,7 +134,7 @@ export class Holders {
       token: this.tokens.of(meta),
       putLease,
       hasLease: this.#hasLease,
-      findLease: (id: number) => this.#leases.find(id, meta, origin),
+      findLease: (id: number) => this.leases.find(id, meta, origin),
       isOfCluster,
     };
     return this.#entryOf(this.queues.get(queue) as TaskTable, meta).round(input, caller);
@@ -143,7 +144,7 @@ export class Holders {
     return new QueueEntry(table, this.#parts.leader().newStamp(), () => this.settle(meta));
   }
 
-  readonly #hasLease = (id: number): boolean => this.#leases.has(id);
+  readonly #hasLease = (id: number): boolean => this.leases.has(id);
 
   #settleAdditions(): number {
     let bytes = 0;

@@ -6,8 +6,10 @@ import { asData } from '../../base/data.ts';
 import { NAME_PATTERN } from '../../base/envelope.ts';
 import type { Origin } from '../../base/origin.ts';
 import { invalidValue, malformedCall } from '../../base/refusals.ts';
-import { LEASE_CALL, type LeaseAnswer } from '../../protocol/leases.ts';
+import { isWorkerLabel, LEASE_CALL, type LeaseAnswer, type WorkerLabel } from '../../protocol/leases.ts';
 import type { Database } from '../../tables/database.ts';
+import { decodeRow } from '../../tables/row-reader.ts';
+import type { Encoded } from '../../tables/row-writer.ts';
 import { PREFIX_END, sortKey } from '../../tables/sort-key.ts';
 import type { Store } from '../../tables/store.ts';
 import type { Tokens } from './tokens.ts';
@@ -23,6 +25,8 @@ export interface LeaseRow {
   readonly caller?: string | undefined;
   /** The queue whose worker holds the lease. */
   readonly queue?: string | undefined;
+  /** Absent if the worker or the leader that granted the lease ran 0.13.0, or if `commandBytesMax` leaves no room for it. */
+  readonly worker?: WorkerLabel | undefined;
   /** The number of that worker's latest round. */
   readonly round?: number;
   /** The id of the latest suspect task that the worker has claimed (declaration/lanes.ts). */
@@ -55,15 +59,16 @@ export class LeaseTable {
     this.#release = release;
     this.#rows = database.add(LEASES_TABLE, {
       key: ({ id }: LeaseRow) => id,
-      indexes: { caller: ({ caller }: LeaseRow) => caller },
+      indexes: { caller: ({ caller }: LeaseRow) => caller, queue: ({ queue }: LeaseRow) => queue },
     });
   }
 
   /** Runs a `LeaseCall`, which any process may have sent. */
-  command(call: unknown, meta: CallMeta, origin: Origin): LeaseAnswer {
-    const [action, given, queue] = Array.isArray(call) ? call : [];
+  command(call: unknown, meta: CallMeta, origin: Origin, entryBytesMax: number): LeaseAnswer {
+    const [action, given, queue, label] = Array.isArray(call) ? call : [];
     const dateMs = meta.stamp?.time as number;
-    if (action === 'grant') return [dateMs, [this.#grant(given, queue, meta, origin)]];
+    if (action === 'grant')
+      return [dateMs, [this.#grant(given, queue, storedLabel(label, entryBytesMax), meta, origin)]];
     const isList = Array.isArray(given) && given.length <= LEASE_LIMITS.leasesPerCommand;
     if (!isList || !given.every(Number.isSafeInteger) || (action !== 'renew' && action !== 'revoke'))
       throw malformedCall();
@@ -92,6 +97,16 @@ export class LeaseTable {
     return this.#rows.get(id) !== undefined;
   }
 
+  /** Yields the leases of a queue's workers, or those of a caller, that have not ended. Their ids rise, and are above `after`. */
+  *lasting(index: 'queue' | 'caller', name: string, after?: number): Generator<LeaseRow> {
+    const low = sortKey([name]) as string;
+    const from = after === undefined ? low : `${sortKey([name], sortKey(after) as string)}\0`;
+    for (const row of this.#rows.treeOf(index).values(from, low + PREFIX_END)) {
+      const lease = decodeRow(row as Encoded) as LeaseRow;
+      if (lease.ttlMs > 0) yield lease;
+    }
+  }
+
   put(lease: LeaseRow): void {
     this.#rows.put(asData(lease, LEASES_TABLE), this.#database.undo);
   }
@@ -102,30 +117,52 @@ export class LeaseTable {
     meta.timers.cancel(timerOf(id));
     if (lease === undefined) return;
     this.#rows.delete(id, this.#database.undo);
-    if (this.#release(lease, meta)) return;
-    this.put({ ...lease, ttlMs: 0 });
-    meta.timers.set(timerOf(id), 0);
+    if (!this.#release(lease, meta)) this.endAndReleaseLater(lease, meta);
   }
 
-  #grant(ttlMs: unknown, queue: unknown, meta: CallMeta, { caller }: Origin): number {
+  /** No call passes the lease's fence from this entry on. Its timer releases what it holds. */
+  endAndReleaseLater(lease: LeaseRow, meta: CallMeta): void {
+    this.put({ ...lease, ttlMs: 0 });
+    meta.timers.set(timerOf(lease.id), 0);
+  }
+
+  #grant(
+    ttlMs: unknown,
+    queue: unknown,
+    worker: LeaseRow['worker'],
+    meta: CallMeta,
+    { caller }: Origin,
+  ): number {
     const { ttlMinMs, ttlMaxMs } = LEASE_LIMITS;
     if (queue !== null && !(typeof queue === 'string' && NAME_PATTERN.test(queue))) throw malformedCall();
     if (!isIntegerIn(ttlMs, ttlMinMs, ttlMaxMs))
       throw invalidValue('ttlMs', `must be an integer from ${ttlMinMs} to ${ttlMaxMs}`);
-    if (caller !== undefined && this.#countOf(caller) >= LEASES_PER_CALLER_MAX)
+    if (caller !== undefined && this.countOf(caller) >= LEASES_PER_CALLER_MAX)
       throw new CommandFailed(`${caller} holds ${LEASES_PER_CALLER_MAX} leases. End some of them first`, {
         reason: 'too-many-leases',
       });
     const id = this.#tokens.of(meta);
-    this.put({ id, ttlMs, caller, ...(queue === null ? { hasHandler: this.#hasHandler } : { queue }) });
+    this.put({
+      id,
+      ttlMs,
+      caller,
+      ...(queue === null ? { hasHandler: this.#hasHandler } : { queue, worker }),
+    });
     meta.timers.set(timerOf(id), ttlMs);
     return id;
   }
 
-  #countOf(caller: string): number {
+  countOf(caller: string): number {
     const low = sortKey([caller]) as string;
     return this.#rows.treeOf('caller').count(low, low + PREFIX_END);
   }
+}
+
+/** Each round of a worker stores its lease again, and must still have room for the largest task. */
+function storedLabel(label: unknown, entryBytesMax: number): WorkerLabel | undefined {
+  if (!isWorkerLabel(label)) return undefined;
+  const [process, , group] = label;
+  return Buffer.byteLength(process + (group ?? '')) <= entryBytesMax / 32 ? label : undefined;
 }
 
 const timerOf = (id: number): string => `${LEASE_CALL}:${id}`;

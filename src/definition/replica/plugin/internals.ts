@@ -9,6 +9,7 @@ import type { Plan } from '../../declaration/plan.ts';
 import type { Database } from '../../tables/database.ts';
 import type { ReadSet } from '../../tables/readers.ts';
 import type { Waits } from '../../tables/trial-loops.ts';
+import type { Tables } from '../admin/visible-tables.ts';
 import type { CallCounts } from '../handlers/call-counts.ts';
 import type { InputChecks } from '../handlers/input-checks.ts';
 import type { Leader, TaskTable } from '../queues/task-table.ts';
@@ -35,6 +36,8 @@ export interface DefinedHooks {
   /** Gives the queues the date and the limits of a migration's trial. */
   setLeader(leader: Leader): void;
   readonly queues: ReadonlyMap<string, TaskTable>;
+  /** The applied state, as an operator reads it. */
+  readonly tables: Tables;
   readonly inputs: InputChecks;
   /** Called before each run of a query, with the same object. Returns a promise, which never rejects, if that must wait. */
   prepareQuery(call: unknown): Promise<void> | undefined;

@@ -3,7 +3,11 @@ import type { RequestOptions } from '../../../common/requests/request.ts';
 import type { OperatorHooks } from '../../../node/base/operator.ts';
 import type { PluginNode } from '../../../node/runtime/plugin.ts';
 import { sleep } from '../../../platform/timer.ts';
+import type { Descriptions, Pages, RequestOf } from '../../protocol/inspection.ts';
+import { describe } from '../admin/descriptions.ts';
+import { browse } from '../admin/pages.ts';
 import type { EvaluationHooks } from '../writes/evaluation.ts';
+import type { DefinedHooks } from './internals.ts';
 import { tokenFor } from './leader/correction-tokens.ts';
 
 const NOT_YET = Symbol('not yet');
@@ -14,7 +18,7 @@ const NOT_YET = Symbol('not yet');
  * @param isActivating - Whether commands are waiting for an activation, as the first ones of a new cluster do.
  */
 export function operatorHooks(
-  evaluation: EvaluationHooks | undefined,
+  { evaluation, tables }: DefinedHooks,
   { reads, queue, settings, clock }: PluginNode,
   isActivating: () => boolean,
 ): OperatorHooks {
@@ -47,6 +51,12 @@ export function operatorHooks(
   }
   return {
     read: (asked, call) => whenActive(call.limits, (hooks) => hooks.inspect(asked)),
+    describe(request, { maySeeData }) {
+      if (!evaluation?.isActive()) throw notActive();
+      return describe(tables, request as RequestOf<Descriptions>, { dateMs: clock.wall(), maySeeData });
+    },
+    browse: (request, call) =>
+      whenActive(call.limits, () => browse(tables, request as RequestOf<Pages>, clock.wall())),
     async correct(asked, call) {
       const token = await whenActive(call.limits, () => tokenFor(asked));
       // A correction may be what ends an overload, but an import or a retry of tasks must wait. A follower refuses it, because a

@@ -20,7 +20,9 @@ import type { Heap } from '../../../platform/heap.ts';
 import { RELEASE } from '../../../platform/release.ts';
 import { sleep } from '../../../platform/timer.ts';
 import type { Index } from '../../../raft/log/entry.ts';
-import { queueGauges, queueStatuses } from '../queues/queue-status.ts';
+import { queueGauges, queueStatuses, withWorkers } from '../queues/queue-status.ts';
+import type { TaskTable } from '../queues/task-table.ts';
+import { Workers } from '../queues/workers.ts';
 import { startBoot } from './boot.ts';
 import { definitionRules } from './caller-rules.ts';
 import { type DefinedHooks, definedKey } from './internals.ts';
@@ -123,7 +125,7 @@ class DefinitionPlugin implements NodePlugin {
       evaluation &&
       new MigrationPause(clock, 10 * electionTimeoutMaxMs, (written) => applier.pauseUntil(written));
     this.watches = new NodeWatches(node, this.#defined);
-    this.operator = operatorHooks(evaluation, node, () => this.#isActivating);
+    this.operator = operatorHooks(this.#defined, node, () => this.#isActivating);
     this.#defined.database.shared.weights = node.weights;
     this.#defined.setLeader({
       newStamp: () => newStamp(settings),
@@ -204,7 +206,7 @@ class DefinitionPlugin implements NodePlugin {
       };
     const changeoverIndex = evaluation.changeoverIndex();
     const failingTimers = evaluation.failingTimers();
-    const queues = this.#queueStatuses();
+    const queues = this.#queueStatuses().map((status) => withWorkers(status, this.#workersOf(status.name)));
     return {
       definition: {
         replicate: 'writes',
@@ -219,6 +221,11 @@ class DefinitionPlugin implements NodePlugin {
 
   metrics(): Partial<PluginMetrics> {
     return { ...this.#defined.metrics(), ...queueGauges(this.#queueStatuses()), ...this.watches?.metrics() };
+  }
+
+  #workersOf(queue: string): Workers {
+    const { queues, leases } = this.#defined.tables.holders;
+    return new Workers(queues.get(queue) as TaskTable, leases, this.#node.clock.wall());
   }
 
   #queueStatuses(): QueueStatus[] {

@@ -2,7 +2,7 @@ import type { QueueSettings } from '../../declaration/queue.ts';
 import type { Database } from '../../tables/database.ts';
 import { decodeRow } from '../../tables/row-reader.ts';
 import type { Encoded } from '../../tables/row-writer.ts';
-import { sortKey } from '../../tables/sort-key.ts';
+import { PREFIX_END, sortKey } from '../../tables/sort-key.ts';
 import type { Store } from '../../tables/store.ts';
 
 /** The settings that handlers and operators have given one group. Each leaves the other's field alone. */
@@ -41,6 +41,16 @@ export class GroupLimits {
   /** The number of groups that an operator has paused one by one. */
   get pausedGroups(): number {
     return this.store.treeOf('paused').size;
+  }
+
+  /** Returns the first of those groups, by name. */
+  firstPaused(count: number): string[] {
+    const rows = this.store.treeOf('paused').values('', PREFIX_END).take(count);
+    return Array.from(rows, (row) => (decodeRow(row as Encoded) as GroupRow).group);
+  }
+
+  isPaused(group: string): boolean {
+    return this.#rowOf(group)?.isPaused === true;
   }
 
   /** Returns how many tasks of a group may be claimed at once. */

@@ -15,7 +15,7 @@ export function afterPut(
   now: () => number,
 ): TaskRow {
   if (stored?.state === 'running' && row.state === 'running' && String(stored.claim) === String(row.claim))
-    return stored.next === undefined ? without(row, 'next') : { ...row, next: stored.next };
+    return withAttemptOf(stored, row);
   const task: TaskRow = withEndedClaim(
     row.state === 'running' ? { ...without(row, 'claim'), state: 'waiting' } : row,
   );
@@ -26,10 +26,15 @@ export function afterPut(
   return isDatedOtherwise && added.dueAt > now() ? { ...added, wait: 'date' } : added;
 }
 
+function withAttemptOf({ startedAt, next }: TaskRow, row: TaskRow): TaskRow {
+  const started = startedAt === undefined ? without(row, 'startedAt') : { ...row, startedAt };
+  return next === undefined ? without(started, 'next') : { ...started, next };
+}
+
 /** A late report would otherwise delete or revive the task that the row is meant to keep, also if that was deleted in between. */
 function withEndedClaim(task: TaskRow): TaskRow {
   const claim = claimOf(task);
-  const rest = without(task, 'lost');
+  const rest = without(task, 'lost', 'startedAt');
   return claim === undefined ? rest : { ...rest, claim: storedClaim({ ...claim, lease: NO_LEASE }) };
 }
 

@@ -155,7 +155,13 @@ export class QueueEntry {
   #handBack(task: TaskRow): void {
     const attempts = Math.max(0, task.attempts - 1);
     const dueAt = this.#stamp.time;
-    this.#write({ ...without(task, 'claim', 'next'), state: 'waiting', attempts, dueAt, wait: 'turn' });
+    this.#write({
+      ...without(task, 'claim', 'startedAt', 'next'),
+      state: 'waiting',
+      attempts,
+      dueAt,
+      wait: 'turn',
+    });
   }
 
   /** The end of its lease has failed an attempt whose worker was only cut off. A later attempt may have begun since. */
@@ -202,7 +208,8 @@ export class QueueEntry {
     else if (bytes <= this.#rowBytesMax) {
       this.#bytesLeft -= bytes;
       const attempts = task.attempts + 1;
-      return this.#write({ ...without(task, 'wait'), state: 'running', attempts, claim: storedClaim(claim) });
+      const begun = { attempts, claim: storedClaim(claim), startedAt: this.#stamp.time };
+      return this.#write({ ...without(task, 'wait'), state: 'running', ...begun });
     } else if (error !== undefined) this.#write(without(task, 'error'));
     else {
       // A leader with larger limits has stored this task, and it would block the queue now.
@@ -226,7 +233,7 @@ export class QueueEntry {
 
   #fail(running: TaskRow, message: string): void {
     const { settings, retryMsMax, changes } = this.#table;
-    const task = without(running, 'wait', 'next');
+    const task = without(running, 'startedAt', 'wait', 'next');
     changes.count('failed');
     if (task.attempts >= settings.attemptsMax)
       this.#write(this.#withError({ ...task, state: 'dead' }, message));

@@ -9,6 +9,7 @@ import { decodeTask } from '../../protocol/stored-task.ts';
 import { PREFIX_END, sortKey } from '../../tables/sort-key.ts';
 import type { Store } from '../../tables/store.ts';
 import type { TaskTable } from './task-table.ts';
+import type { Workers } from './workers.ts';
 
 export function queueStatuses(queues: ReadonlyMap<string, TaskTable>, dateMs: number): QueueStatus[] {
   return [...queues].map(([name, { store, turns, limits }]) => {
@@ -24,6 +25,17 @@ export function queueStatuses(queues: ReadonlyMap<string, TaskTable>, dateMs: nu
       ...(dead && { deadExample: describeDead(dead) }),
     };
   });
+}
+
+/** Adds the fields that cost a look at each worker, and that the metrics do not need. */
+export function withWorkers(status: QueueStatus, workers: Workers): QueueStatus {
+  const hungWorkers = workers.all.filter(({ isHung }) => isHung).length;
+  return {
+    ...status,
+    workers: workers.all.length,
+    ...(hungWorkers > 0 && { hungWorkers }),
+    ...(workers.hasUnservedTask() && { lacksWorker: true }),
+  };
 }
 
 export function queueGauges(statuses: readonly QueueStatus[]): Partial<PluginMetrics> {

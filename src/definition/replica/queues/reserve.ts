@@ -6,13 +6,14 @@ import type { TaskRow } from '../../declaration/task-row.ts';
 export const RESERVED_ERROR_BYTES = 64;
 
 /** The size of each field with its name. A claim also lengthens the task's entries in the indexes. */
-const BYTES = { claim: 48, losses: 10, lost: 15, wait: 12, error: 10 };
+const BYTES = { claim: 48, startedAt: 20, losses: 10, lost: 15, wait: 12, error: 10 };
 const RESERVED_BYTES = Object.values(BYTES).reduce((sum, bytes) => sum + bytes) + RESERVED_ERROR_BYTES;
 
 /** Returns the part of a task's reserve that its row does not take yet. It takes any row. */
-export function unusedReserveOf({ claim, losses, lost, wait, error }: TaskRow): number {
+export function unusedReserveOf({ claim, startedAt, losses, lost, wait, error }: TaskRow): number {
   let bytes = RESERVED_BYTES;
   if (claim !== undefined) bytes -= BYTES.claim;
+  if (startedAt !== undefined) bytes -= BYTES.startedAt;
   if (losses !== undefined) bytes -= BYTES.losses;
   if (lost !== undefined) bytes -= BYTES.lost;
   if (wait !== undefined) bytes -= BYTES.wait;

@@ -121,6 +121,11 @@ export class Standings implements Derived {
     return this.#tree.first(`${list}`, `${list}${max === Infinity ? '' : sortKey(max)}${PREFIX_END}`);
   }
 
+  /** Yields the groups of a list whose positions are at most `max`. */
+  upTo(list: List, max: number): Iterable<string> {
+    return this.#tree.values(`${list}`, `${list}${sortKey(max)}${PREFIX_END}`);
+  }
+
   last(list: List): string | undefined {
     if (this.#sizes[list] === 0) return undefined;
     const [group] = this.#tree.values(`${list}`, `${list}${PREFIX_END}`, true);

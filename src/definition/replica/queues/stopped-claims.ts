@@ -9,6 +9,7 @@ export interface StoppedClaim {
   readonly group?: string | undefined;
   readonly token: number;
   readonly lease: number;
+  readonly startedAt?: number | undefined;
 }
 
 /**
@@ -52,6 +53,12 @@ export class StoppedClaims {
     const low = group === undefined ? '' : (sortKey(group) as string);
     const rows = this.store.treeOf(group === undefined ? undefined : 'group').values(low, low + PREFIX_END);
     return Array.from(rows, claimIn);
+  }
+
+  ofLease(lease: number): StoppedClaim[] {
+    if (this.size === 0) return [];
+    const low = sortKey(lease) as string;
+    return Array.from(this.store.treeOf('lease').values(low, low + PREFIX_END), claimIn);
   }
 
   firstOf(lease: number): StoppedClaim | undefined {

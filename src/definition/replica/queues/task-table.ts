@@ -3,7 +3,14 @@ import type { Stamp } from '../../../storage/library-format.ts';
 import type { Origin } from '../../base/origin.ts';
 import { invalidValue } from '../../base/refusals.ts';
 import type { Queue, QueueSettings } from '../../declaration/queue.ts';
-import { type Addition, claimOf, flawOf, type TaskRow, without } from '../../declaration/task-row.ts';
+import {
+  type Addition,
+  claimOf,
+  flawOf,
+  startOf,
+  type TaskRow,
+  without,
+} from '../../declaration/task-row.ts';
 import { decodeTask, glanceAtTask } from '../../protocol/stored-task.ts';
 import type { Database } from '../../tables/database.ts';
 import type { Undo } from '../../tables/indexes.ts';
@@ -168,7 +175,8 @@ export class TaskTable {
     if (isFromOutside && isDeleted) this.#setAddition(id, undefined);
     else if (next !== undefined) this.#setAddition(id, next);
     const claim = isFromOutside && task.state === 'running' ? claimOf(task) : undefined;
-    if (claim !== undefined) this.stopped.add({ id, group, token: claim.token, lease: claim.lease });
+    if (claim === undefined) return;
+    this.stopped.add({ id, group, token: claim.token, lease: claim.lease, startedAt: startOf(task) });
   }
 
   #beforeClear(): void {

@@ -12,6 +12,7 @@ import { List, type Positions, type Standing, Standings } from './standings.ts';
 import {
   type Candidate,
   earliestOf,
+  isDue,
   type LaneParts,
   noOutlook,
   type Outlook,
@@ -128,6 +129,21 @@ export class Turns {
     return earliestOf(groups.flatMap((one) => new WaitingTasks(this.#parts, one).glance()));
   }
 
+  /** Yields the groups of which a worker could claim a task, some of them twice. Undefined stands for the tasks without a group. */
+  *dueGroups(dateMs: number): Generator<string | undefined> {
+    if (this.#parts.limits.isQueuePaused) return;
+    if (isDue(outlookOf(new WaitingTasks(this.#parts, undefined).glance()), dateMs)) yield undefined;
+    const standings = this.#update();
+    yield* standings.upTo(List.line, Infinity);
+    yield* standings.upTo(List.dated, dateMs);
+    yield* standings.upTo(List.suspected, dateMs);
+  }
+
+  /** Returns how many places of a group's limit are taken. */
+  takenPlaces(group: string, standing = this.#standings.get(group)): number {
+    return (standing?.held ?? 0) + this.#parts.stopped.countIn(group);
+  }
+
   #take(loose: WaitingTasks, dateMs: number, maySuspect: boolean): Candidate | undefined {
     const standings = this.#update();
     if (!standings.hasGroups) return loose.take(dateMs, maySuspect);
@@ -184,8 +200,7 @@ export class Turns {
   }
 
   #hasPlace(group: string, standing: Standing | undefined): boolean {
-    const { limits, stopped } = this.#parts;
-    return (standing?.held ?? 0) + stopped.countIn(group) < limits.limitOf(group);
+    return this.takenPlaces(group, standing) < this.#parts.limits.limitOf(group);
   }
 
   /** The new row is counted first, so that a group whose only task changes keeps its turn. */

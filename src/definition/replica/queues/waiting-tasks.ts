@@ -39,6 +39,9 @@ export const noOutlook = (): Outlook => ({
   lastRetryMs: -Infinity,
 });
 
+export const isDue = ({ isReady, fromMs, suspectMs }: Outlook, dateMs: number): boolean =>
+  isReady || Math.min(fromMs, suspectMs) <= dateMs;
+
 export interface LaneParts {
   readonly store: Store;
   readonly stopped: StoppedClaims;

@@ -28,6 +28,7 @@ import { CORRECTION, correctRow, refusalOfCorrection } from '../admin/correction
 import { changeDeadTasks, isTaskBatch } from '../admin/dead-tasks.ts';
 import { IMPORT, importRows } from '../admin/imports.ts';
 import { changePause, isPause } from '../admin/pauses.ts';
+import { endLeases, isLeaseBatch, isStop, stopTask } from '../admin/stops.ts';
 import { parseTimerName } from '../handlers/handler-meta.ts';
 import { Handlers } from '../handlers/handlers.ts';
 import { isHoldersCall, isNeededInShortage } from '../handlers/holders.ts';
@@ -222,6 +223,8 @@ export class TableDraft implements Draft {
     try {
       const entry = this.#attempt(head, () => {
         if (isPause(call.request)) return [1, changePause(this.#handlers, call.request)];
+        if (isStop(call.request)) return [1, stopTask(this.#handlers, call.request)];
+        if (isLeaseBatch(call.request)) return [1, endLeases(this.#handlers, call.request, this.#meta)];
         if (isTaskBatch(call.request)) return [1, changeDeadTasks(this.#handlers, call.request)];
         return [1, isImport ? importRows(this.#handlers, call, limits) : correctRow(this.#handlers, call)];
       });

@@ -4,6 +4,7 @@ const ATTEMPT = 'src/definition/caller/worker/attempt.js';
 const ENDED = 'src/definition/replica/queues/ended-tasks.js';
 const ENTRY = 'src/definition/replica/queues/queue-entry.js';
 const LANES = 'src/definition/declaration/lanes.js';
+const STOPS = 'src/definition/replica/admin/stops.js';
 const TABLE = 'src/definition/replica/queues/task-table.js';
 const TURNS = 'src/definition/replica/queues/turns.js';
 const WAITING = 'src/definition/replica/queues/waiting-tasks.js';
@@ -153,7 +154,7 @@ export const queueMutants: readonly Mutant[] = [
     name: 'stopped-claim-frees-its-place',
     description: 'The limit of a group does not count a claim whose task was stopped.',
     file: TURNS,
-    edits: [{ find: 'stopped.countIn(group)', plant: '0' }],
+    edits: [{ find: 'this.#parts.stopped.countIn(group)', plant: '0' }],
   },
   {
     ...common,
@@ -191,5 +192,26 @@ export const queueMutants: readonly Mutant[] = [
     description: 'A call of `taskEnded` that has succeeded is made again by a timer.',
     file: ENDED,
     edits: [{ find: '(at < CALLS_MAX ? this.trial(run) : null)', plant: '(this.trial(run), null)' }],
+  },
+  {
+    ...common,
+    name: 'stop-ends-a-later-attempt',
+    description: "An operator's stop ends whichever attempt is running, and not only the one that was shown.",
+    file: STOPS,
+    edits: [{ find: 'claimOf(task)?.token === token', plant: 'true' }],
+  },
+  {
+    ...common,
+    name: 'operator-ends-later-leases',
+    description: "The end of a caller's leases includes those that were granted after the preview.",
+    file: STOPS,
+    edits: [{ find: 'if (lease.id > idMax)', plant: 'if (false)' }],
+  },
+  {
+    ...common,
+    name: 'failed-task-keeps-its-start',
+    description: 'A task that waits for its retry still has the start of its failed attempt.',
+    file: ENTRY,
+    edits: [{ find: "without(running, 'startedAt', ", plant: 'without(running, ' }],
   },
 ];
