@@ -141,7 +141,7 @@ it('status names the callers, notes lists that differ, and fails for one that ca
     .poll(() => kontiki(variables, 'status'), PATIENTLY)
     .toMatchObject({
       code: 0,
-      out: expect.stringMatching(/Connected callers: worker\n.*b still accepts callers .*: gone\./s),
+      out: expect.stringMatching(/b still accepts callers .*: gone\..*Connected callers: worker\n/s),
     });
   writeFileSync(file, 'worker@yesterday');
   await expect

@@ -134,7 +134,9 @@ it('the cluster id of any group pins every command, and no other id does', async
   const { kontiki } = await standalone();
   const idIn = async (...flags: string[]) =>
     /Cluster id: (\w+)/.exec((await kontiki('status', ...flags)).out)?.[1] as string;
-  const ids = [await idIn('--service'), await idIn('--group', 'sql')];
+  const ids = JSON.parse(await kontiki.ok('status', '--json')).groups.map(({ clusterId }) => clusterId);
+  expect([await idIn('--service'), await idIn('--group', 'sql')]).toEqual([ids[0], ids[0]]);
+  expect((await kontiki('upgrade', '1', '--group', 'sql')).err).toContain(`cluster ${ids[0]} (group sql)`);
   for (const command of [
     'upgrade 1 --group sql',
     'sql .tables --group sql',

@@ -47,7 +47,7 @@ it('status covers every group, job and migration of a service, and its advice wo
     '100',
   );
   const [a, b] = await Promise.all([member('a'), member('b')]);
-  expect(await kontiki.ok('status')).toMatch(/default +a .*machine +a .*sql +b .*The service is healthy/s);
+  expect(await kontiki.ok('status')).toMatch(/^The service is healthy.*default +a .*machine +a .*sql +b /s);
   expect(await kontiki.ok('status')).toContain('Start more members, and run `kontiki member add NEW`');
   expect(await kontiki('status', '--service', '--group', 'sql')).toMatchObject({ code: 2 });
 

@@ -5,7 +5,7 @@ import { type ClusterContext, DEPLOY_WAIT_MS, pause } from './cluster-command.ts
 import { clusterViewOf } from './cluster-view.ts';
 import { divergenceOf, inGroup } from './diagnosis/diagnosis.ts';
 import { advisedGroup } from './service-scope.ts';
-import { STATUS_TIMEOUT_MS } from './status.ts';
+import { STATUS_TIMEOUT_MS } from './status-report.ts';
 
 const POLL_MS = 500;
 

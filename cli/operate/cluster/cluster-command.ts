@@ -15,6 +15,8 @@ export interface ClusterContext extends Scoped {
   readonly connection: ConnectionOptions;
   /** Why the endpoints are in doubt, or null. Only a command that reads still runs then, and it exits with 1. */
   readonly conflict: string | null;
+  /** The id under which every command shows a service, if the command was given one of its other groups. */
+  readonly serviceId?: string | undefined;
   /** Looks for the service again, which may have started or gained a group since. */
   findService(): Promise<Scoped['service']>;
   readonly output: Output;
@@ -37,6 +39,8 @@ const READING_COMMANDS = [
   'locks',
   'jobs',
   'rows',
+  'tasks list',
+  'tasks show',
 ];
 
 /**

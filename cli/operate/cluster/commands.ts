@@ -16,8 +16,9 @@ const service = { '--service': 'cover all groups of a service' } as const;
 
 export const status = {
   name: 'status',
-  description: 'Show the members of a running cluster, and its problems.',
+  description: 'Show the problems, the queues and the members of a running cluster.',
   parameters: {
+    '--verbose': 'show terms, certificates and consistency of a healthy cluster too',
     '--watch': 'refresh until Ctrl-C; with --json, print one line per refresh',
     '--interval <duration>': { help: 'time between refreshes', default: '2s' },
     ...service,
@@ -38,7 +39,7 @@ or a pending migration is a problem too.
 ${connectionHelp}${standaloneHelp}
 
 Exit codes:
-  0    healthy
+  0    healthy, even if tasks need attention
   1    degraded: the cluster serves requests, but has a problem
   2    invalid input
   3    unavailable: there is no leader, or no member answered the call

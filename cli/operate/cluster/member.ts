@@ -21,7 +21,7 @@ import type { memberAbort, memberAdd, memberList, memberRemove, memberReplace } 
 import { withGroup } from './diagnosis/diagnosis.ts';
 import { describeProgress } from './formats.ts';
 import { changesOfGroups, type Verb, viewsOfGroups } from './service-members.ts';
-import { STATUS_TIMEOUT_MS } from './status.ts';
+import { STATUS_TIMEOUT_MS } from './status-report.ts';
 
 const POLL_MS = 1000;
 const ABORTED =

@@ -15,7 +15,7 @@ import {
   pendingMigrations,
 } from './diagnosis/migration-findings.ts';
 import { InvalidInput } from './failures.ts';
-import { STATUS_TIMEOUT_MS } from './status.ts';
+import { STATUS_TIMEOUT_MS } from './status-report.ts';
 
 interface MigrationList {
   readonly version: number;

@@ -4,15 +4,19 @@ import type { RequestedChange } from '../../../src/index.ts';
 import { isJoint, isMember, membersWithId } from '../../../src/raft/membership/configuration.ts';
 import type { ClusterContext } from './cluster-command.ts';
 import { type ClusterView, clusterViewOf, type GroupView } from './cluster-view.ts';
-import { STATUS_TIMEOUT_MS } from './status.ts';
+import { STATUS_TIMEOUT_MS } from './status-report.ts';
 
 export type Verb = 'add' | 'remove' | 'replace' | 'promote' | 'demote';
 type Item = NonNullable<RequestedChange[Verb]>[number];
 
-export function viewsOfGroups(admin: Admin, { service, signal }: ClusterContext): Promise<GroupView[]> {
+export function viewsOfGroups(
+  admin: Admin,
+  { connection, service, signal }: ClusterContext,
+): Promise<GroupView[]> {
+  const timeoutMs = connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS;
   const viewOf = async ({ group }: { readonly group: string }): Promise<GroupView> => ({
     group,
-    ...clusterViewOf(await admin.group(group).status({ signal, timeoutMs: STATUS_TIMEOUT_MS })),
+    ...clusterViewOf(await admin.group(group).status({ signal, timeoutMs })),
   });
   return Promise.all(service?.groups.map(viewOf) ?? []);
 }

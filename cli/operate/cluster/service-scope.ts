@@ -34,7 +34,8 @@ export interface Scoped {
 }
 
 export function scopeOf(command: string, args: ScopeArguments): Scope {
-  if (command.startsWith('rows') || command === 'tasks') return 'machine';
+  if (command === 'tasks end-leases') return 'all';
+  if (command.startsWith('rows') || command.startsWith('tasks')) return 'machine';
   if (
     ['status', 'check', 'backup'].includes(command) ||
     (command.startsWith('member ') && command !== 'member list')

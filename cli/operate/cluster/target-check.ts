@@ -41,7 +41,13 @@ interface Check {
   readonly signal: AbortSignal;
 }
 
-/** How long a command that only reads waits for the first endpoint. It reports an outage by itself. */
+interface Checked extends Scoped {
+  readonly conflict: string | null;
+  readonly serviceId: string | undefined;
+  findService(): Promise<FoundService | null>;
+}
+
+/** How long a command that only reads waits for the first endpoint, unless `--timeout` is given. It reports an outage by itself. */
 const READING_TIMEOUT_MS = 3000;
 const RETRY_MS = 250;
 const SERVICE_GROUPS = ['default', 'sql', 'machine'];
@@ -55,7 +61,7 @@ const SERVICE_GROUPS = ['default', 'sql', 'machine'];
 export async function checkTarget(
   { overridden, clusterId, allowUnrelatedHosts, ...shared }: ResolvedConnection,
   check: Check,
-): Promise<Scoped & { conflict: string | null; findService(): Promise<FoundService | null> }> {
+): Promise<Checked> {
   const { api, changes, output } = check;
   const settings = adminSettings({ ...shared, clusterId, allowUnrelatedHosts });
   const { targets, strays, failures } = await (changes || api === 'client' ? waitForTargets : askOnce)(
@@ -86,7 +92,9 @@ export async function checkTarget(
   }
   // In a service, `rows` moves on to the group `machine`, which is named below.
   const namesTarget = changes && target !== undefined;
-  if (namesTarget && check.scope !== 'machine') noteTargets(targets, output);
+  const serviceId = target && (await serviceIdOf(target, shared, check));
+  if (namesTarget && check.scope !== 'machine')
+    noteTargets(shownAs(targets, serviceId, shared.group), output);
   if (conflict !== null)
     output.note(
       `Warning: ${conflict.message}.`,
@@ -113,23 +121,47 @@ export async function checkTarget(
   if (service === null && mayCoverOthers && changes && refusal) throw refusal;
   const scoped =
     service === null ? { connection, service, isWhole: false } : applyScope(connection, service, check);
-  if (namesTarget && check.scope === 'machine') noteTargets(inMachineGroup(targets, service), output);
+  if (namesTarget && check.scope === 'machine')
+    noteTargets(shownAs(targets, service?.groups[0]?.clusterId ?? serviceId, 'machine'), output);
   const findAgain = async (): Promise<FoundService | null> => {
     const [current] = (await askOnce(scoped.connection, check)).targets;
     return current === undefined ? null : findService(current, shared, check);
   };
-  return { ...scoped, findService: findAgain, conflict: conflict?.message ?? null };
+  return { ...scoped, serviceId, findService: findAgain, conflict: conflict?.message ?? null };
 }
 
 function noteTargets(targets: readonly Target[], output: Output): void {
   output.note(`Using ${targets.map(describeTarget).join(' and ')}.`);
 }
 
-function inMachineGroup(targets: readonly Target[], service: FoundService | null): readonly Target[] {
-  const machine = service?.groups.find(({ group }) => group === 'machine');
-  if (machine === undefined) return targets;
-  return targets.map((one) => ({ ...one, clusters: new Map([[machine.clusterId, machine.group]]) }));
+function shownAs(
+  targets: readonly Target[],
+  serviceId: string | undefined,
+  group = 'default',
+): readonly Target[] {
+  if (serviceId === undefined) return targets;
+  return targets.map((one) => ({ ...one, clusters: new Map([[serviceId, group]]) }));
 }
+
+/** Commands show a service under the cluster id of its group `default`. Returns that id if `target` is another of its groups. */
+async function serviceIdOf(
+  target: Target,
+  options: ConnectionOptions,
+  check: Check,
+): Promise<string | undefined> {
+  const { group = 'default' } = options;
+  // A client learns no metadata, so it takes these groups on the same servers for a service.
+  const mayBeService =
+    check.api === 'client' ? check.changes : check.api === 'admin' && isMarkedAsService(target);
+  if (group === 'default' || !SERVICE_GROUPS.includes(group) || !mayBeService) return undefined;
+  const members = target.endpoints.map(endpointOf);
+  const { targets } = await askOnce({ ...options, members, group: 'default' }, check);
+  const [id] = targets[0]?.clusters.keys() ?? [];
+  return id;
+}
+
+const isMarkedAsService = ({ listed }: Target): boolean =>
+  listed.some((one) => (one as Member).metadata?.[SERVICE_MEMBER]);
 
 /** Each group of a service has its own cluster id, and any of them names the service. Returns that of the command's group. */
 async function pinFor(
@@ -161,7 +193,7 @@ async function findService(
   options: ConnectionOptions,
   check: Check,
 ): Promise<FoundService | null> {
-  const isMarked = target.listed.some((one) => (one as Member).metadata?.[SERVICE_MEMBER]);
+  const isMarked = isMarkedAsService(target);
   if (!isMarked && !check.wantsService) return null;
   const servers = [...target.endpoints, ...target.listed];
   const members = servers
@@ -193,7 +225,7 @@ async function findService(
 /** Asks until an endpoint has answered, or all have refused the caller. The command itself reports a refusal. */
 async function waitForTargets(options: ConnectionOptions, check: Check): Promise<FoundTargets> {
   const { requestTimeoutMs = check.waitMs } = options;
-  return asking({ ...options, requestTimeoutMs }, check, undefined, async (ask, scope) => {
+  return asking({ ...options, requestTimeoutMs }, check, async (ask, scope) => {
     for (let why: string | undefined; ; await scope.sleep(RETRY_MS)) {
       const found = await ask();
       const { targets, failures } = found;
@@ -225,13 +257,13 @@ async function waitForTargets(options: ConnectionOptions, check: Check): Promise
 }
 
 function askOnce(options: ConnectionOptions, check: Check): Promise<FoundTargets> {
-  return asking(options, check, check.changes ? undefined : READING_TIMEOUT_MS, (ask) => ask());
+  const { requestTimeoutMs = check.changes ? undefined : READING_TIMEOUT_MS } = options;
+  return asking({ ...options, requestTimeoutMs }, check, (ask) => ask());
 }
 
 async function asking<T>(
   options: ConnectionOptions,
   { api, signal }: Check,
-  timeoutMsMax = Number.POSITIVE_INFINITY,
   work: (ask: () => Promise<FoundTargets>, scope: CallScope) => Promise<T>,
 ): Promise<T> {
   const settings = adminSettings(options);
@@ -242,10 +274,7 @@ async function asking<T>(
     hosts: identifyHost(servers),
   }[api];
   signal.throwIfAborted();
-  const scope = new CallScope(settings.clock, {
-    timeoutMs: Math.min(settings.requestTimeoutMs, timeoutMsMax),
-    signal,
-  });
+  const scope = new CallScope(settings.clock, { timeoutMs: settings.requestTimeoutMs, signal });
   try {
     return await work(() => findTargets(settings, identify, scope), scope);
   } finally {

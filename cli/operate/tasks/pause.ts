@@ -1,9 +1,8 @@
 import type { ChangedPause } from '../../../src/definition/protocol/admin.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
-import { type ExitCode, exitCode } from '../../exit-code.ts';
-import type { Output } from '../cluster/output.ts';
-import type { ClusterRows } from '../rows/cluster-rows.ts';
+import type { Inspector } from '../inspection/inspector.ts';
+import { needsUpgrade } from '../inspection/needs-upgrade.ts';
 
 interface Requested {
   readonly action: 'pause' | 'resume';
@@ -11,14 +10,23 @@ interface Requested {
   readonly group: string | undefined;
 }
 
+export interface PauseOutcome extends ChangedPause {
+  readonly action: Requested['action'];
+  readonly group: string | null;
+  /** Sentences that say what has happened. */
+  readonly lines: readonly string[];
+}
+
 /** Pauses or resumes a queue, or one of its groups. Each undoes the other, so neither needs a confirmation. */
-export async function pause(rows: ClusterRows, requested: Requested, output: Output): Promise<ExitCode> {
+export async function pause({ cluster }: Inspector, requested: Requested): Promise<PauseOutcome> {
   const { action, queue, group } = requested;
-  const { isRepeated, ...answer } = await rows.changePause({
-    action: `${action}-tasks`,
-    table: queue,
-    group,
-  });
+  const { isRepeated, ...answer } = await cluster
+    .changePause({ action: `${action}-tasks`, table: queue, group })
+    .catch((error: unknown) => {
+      throw /does not know the request/.test(Object(error).message)
+        ? needsUpgrade(error, 'the leader')
+        : error;
+    });
   // An attempt whose answer was lost may have made the change.
   const isChange = answer.isChange || isRepeated;
   const subject = `${group === undefined ? '' : `group ${formatValue(group)} of the `}queue ${queue}`;
@@ -33,8 +41,7 @@ export async function pause(rows: ClusterRows, requested: Requested, output: Out
           isChange ? `Resumed the ${subject}.` : `The ${subject} was not paused.`,
           ...stillPaused(answer, group),
         ];
-  output.result({ ...answer, action, group: group ?? null, isChange }, lines);
-  return exitCode.ok;
+  return { ...answer, action, group: group ?? null, isChange, lines };
 }
 
 function stillPaused(

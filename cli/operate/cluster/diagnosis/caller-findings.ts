@@ -43,10 +43,23 @@ export function differingLists(members: readonly MemberView[]): CallerFinding[] 
   });
 }
 
-/** Returns a line that names the connected callers, or none if there are none. */
-export function connectedCallers(members: readonly MemberView[]): string[] {
-  const names = new Set(members.flatMap(({ status }) => status?.callers?.connected ?? []));
-  return names.size === 0 ? [] : [`Connected callers: ${shortList([...names])}`];
+export interface ConnectedCaller {
+  readonly name: string;
+  /** The earliest expiry of its connected credentials. Null if none expires, or if only members of 0.13.0 have the caller. */
+  readonly expiresAt: number | null;
+}
+
+/** Returns the callers that are connected to any member, beginning with those that expire first. */
+export function connectedCallers(members: readonly MemberView[]): ConnectedCaller[] {
+  const dates = new Map<string, number>();
+  for (const { connected, expiries = [] } of members.flatMap(({ status }) => status?.callers ?? [])) {
+    for (const name of connected) dates.getOrInsert(name, Infinity);
+    for (const { name, expiresAt } of expiries)
+      dates.set(name, Math.min(dates.get(name) ?? Infinity, expiresAt));
+  }
+  return [...dates]
+    .sort(([a, first], [b, second]) => first - second || (a < b ? -1 : 1))
+    .map(([name, dateMs]) => ({ name, expiresAt: dateMs === Infinity ? null : dateMs }));
 }
 
 function shortList(entries: readonly string[]): string {

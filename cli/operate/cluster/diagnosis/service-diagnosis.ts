@@ -9,6 +9,7 @@ import { shellWord } from '../output.ts';
 import type { FoundService } from '../service-scope.ts';
 import { type Diagnosis, diagnose, type Finding, finding, inGroup } from './diagnosis.ts';
 import { pendingMigrations } from './migration-findings.ts';
+import { isAboutTasks } from './queue-findings.ts';
 
 export interface ServiceView {
   /** Begins with `default`. */
@@ -123,7 +124,7 @@ function diagnoseGroup(
     // A member learns of its removal by asking to join, and then stops its replicas. The leader cannot tell the two apart.
     if (one.kind === 'newcomer')
       return { ...one, advice: `${one.advice} If you have just removed it, stop it instead.` };
-    return hasOthers && !OF_MEMBERS.includes(one.kind) ? inGroup(one, view.group) : one;
+    return hasOthers && !OF_MEMBERS.includes(one.kind) && !isAboutTasks(one) ? inGroup(one, view.group) : one;
   };
   return {
     health,
@@ -132,7 +133,7 @@ function diagnoseGroup(
   };
 }
 
-/** Lists a finding once however many groups have it, and names the groups unless it concerns all. */
+/** Lists a finding once however many groups have it, and names the groups unless it concerns all, or the only one with queues. */
 function merged(
   diagnoses: readonly (Diagnosis & { readonly group: string })[],
   list: 'problems' | 'notes',
@@ -146,7 +147,7 @@ function merged(
     }
   }
   return Array.from(byText.values(), (one) =>
-    one.groups.length === diagnoses.length
+    one.groups.length === diagnoses.length || isAboutTasks(one)
       ? one
       : { ...one, message: `In group ${one.groups.join(' and ')}: ${one.message}` },
   );

@@ -13,8 +13,11 @@ describe('kontiki status', () => {
       const [first = '', second = ''] = operator.followers;
       const healthy = await operator.run(statusCommand, { ...once, endpoints: `${first}=${first}` });
       expect(healthy).toMatchObject({ code: 0, err: '' });
+      const verbose = await operator.run(statusCommand, { ...once, verbose: true });
+      expect(healthy.out).toMatch(/^The cluster is healthy\.\n/);
+      expect(verbose.out).toMatch(/ROLE +TERM .* CERT EXPIRES +CONSISTENCY/);
       expect(healthy.out).toMatch(
-        new RegExp(`^${operator.cluster.leader.id} +\\w +leader +\\d+ +0 +- +1 \\(1\\)`, 'm'),
+        new RegExp(`^${operator.cluster.leader.id} +\\w +leader +0 +- +1 \\(1\\)`, 'm'),
       );
       expect(healthy.out.match(/follower/g)).toHaveLength(2);
 

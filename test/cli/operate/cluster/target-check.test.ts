@@ -207,3 +207,18 @@ it('a membership change waits a minute for its cluster, and a watch notices one 
     env.interrupt();
     expect((await watch).out).toContain('different clusters');
   }));
+
+it('the search for a service follows --timeout, so slow answers are not taken for missing ones', () =>
+  Operator.play(async ({ cluster }) => {
+    const { clock, dial } = cluster.clientPlatform;
+    const slowDial = (to, hello, owner) =>
+      dial(to, hello, {
+        opened: () => owner.opened(),
+        closed: (why) => owner.closed(why),
+        receive: (message) => void clock.setTimer(4000, () => owner.receive(message)),
+      });
+    const clientPlatform = { ...cluster.clientPlatform, dial: slowDial };
+    const env = testMachine({ variables: { KONTIKI_ENDPOINTS: 'a=a' }, clientPlatform });
+    const code = await statusCommand({ interval: '2s', service: true, timeout: '20s' }, env);
+    expect(outcomeOf(code, env).err).toContain('do not lead to a service');
+  }));

@@ -6,7 +6,6 @@ import { office } from '../../../definition/queues/office.ts';
 import { Operator, served } from '../cluster/operator.ts';
 import { phraseIn } from './shop-operator.ts';
 
-const definition = office({ attemptsMax: 1 });
 /** This code uses the name of the queue for a plain table. */
 const plain = defineStateMachine({
   tables: { mail: table((row) => row.id) },
@@ -26,7 +25,7 @@ export const deadTask = (id, fields = {}) => ({
 });
 
 /** Runs a script with `kontiki tasks` and `kontiki rows` on three replicas of an office, in virtual time. */
-export function withOffice(script, options = {}) {
+export function withOffice(script, options = {}, definition = office({ attemptsMax: 1 })) {
   const warnings = [];
   const logger = {
     debug() {},

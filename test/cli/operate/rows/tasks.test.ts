@@ -62,7 +62,7 @@ describe('kontiki tasks', () => {
         ['retry', { id: 'a' }, 1, 'no matching dead task'],
         ['retry', { queue: 'mial' }, 2, 'mail'],
         ['retry', { queue: 'sent' }, 2, 'has no queue sent'],
-        ['revive', {}, 2, 'expected retry, delete, pause or resume'],
+        ['revive', {}, 2, 'resume or end-leases, but found revive'],
       ])
         expect(await tasks(action, flags)).toMatchObject({ code, err: expect.stringContaining(text) });
     }));
@@ -131,10 +131,11 @@ it('kontiki status names dead tasks and those that wait long, and still exits wi
     await api.put(
       deadTask('old', { state: 'waiting', addedAt: 0, dueAt: cluster.clientPlatform.clock.wall() - 590_000 }),
     );
-    expect(await notes()).toMatchObject([{ kind: 'tasks-dead' }]);
+    expect(await notes()).toMatchObject([{ kind: 'tasks-dead' }, { kind: 'tasks-unserved' }]);
     await cluster.sleep(11_000);
     expect(await notes()).toMatchObject([
       { kind: 'tasks-dead', advice: expect.stringContaining('`kontiki tasks retry mail`') },
+      { kind: 'tasks-unserved' },
       { kind: 'tasks-waiting', message: expect.stringContaining('due for 10 minutes') },
     ]);
     expect((await operator.run(statusCommand, { interval: '2s' })).out).toContain(
