@@ -26,7 +26,7 @@ function coverageOf(rounds: Rounds, begins: (together: string) => boolean): numb
   for (const plan of rounds.plans({})) {
     const faults = [...Map.groupBy(plan.faults, ({ trigger }) => trigger).values()]
       .filter((together) => begins(together.map(({ name }) => name).join(' and ')))
-      .flatMap((together) => together.map((planned) => ({ planned })));
+      .flatMap((together) => together.map((planned) => ({ planned, call: null })));
     rounds.cover({ plan, faults, calls: [] } as never);
   }
   return rounds.coverage;

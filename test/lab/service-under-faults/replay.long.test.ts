@@ -20,7 +20,7 @@ const paysTwice: ServiceUnderFaultsOptions<{ payments: number }> = {
 it('a replay that passes names its faults, or says that it had none', async () => {
   const warningOf = async (replay: string) =>
     (await serviceUnderFaults({ ...paysTwice, check() {}, replay: withRelease(replay) })).warnings?.join();
-  expect(await warningOf('1:1:1')).toContain('answers to n1 were held back');
+  expect(await warningOf('1:1:1')).toContain('n1 crashed and stayed down');
   expect(await warningOf('1:1:9')).toContain('no fault');
 });
 

@@ -14,13 +14,14 @@ it('each line is a call site of its own, whatever its keys, and the share of a r
       await kv.put('ada', 2);
     },
   };
+  // Each line has three targets, and the later calls of the loop have one more.
   expect(await serviceUnderFaults({ ...options, rounds: 2 })).toMatchObject({
-    runs: 2 * (6 + 8),
+    runs: 2 * (7 + 8),
     coverage: 1,
   });
   expect(await serviceUnderFaults({ ...options, runs: 3 })).toMatchObject({
-    coverage: 3 / (6 + 8),
-    warnings: [expect.stringContaining('21% of a full round')],
+    coverage: 3 / (7 + 8),
+    warnings: [expect.stringContaining('20% of a full round')],
   });
 });
 

@@ -122,6 +122,17 @@ it.each([
   expect(await failureOf(test)).toMatch(expected);
 });
 
+it("a failed assertion in a job's `onError` fails the test", async () => {
+  const test = simulate(scripted, async (cluster) => {
+    const onError = () => assert.fail('the job has failed');
+    cluster.worker(({ jobs }) =>
+      jobs.schedule('tick', 1000, () => Promise.reject(new Error('down')), { onError }),
+    );
+    await cluster.sleep(5000);
+  });
+  expect(await failureOf(test)).toMatch(/w1 threw at .*: the job has failed/);
+});
+
 describe('a provider', () => {
   const fetching = { ...small, fetch: () => new Response() };
 
