@@ -3,7 +3,7 @@ import { hasReturned, type Model, type RankedCall, type Verdict } from './model.
 import { type Demand, searchModel } from './model-search.ts';
 import { shown, valueText } from './plain-data.ts';
 
-/** A search for a smaller contradiction gets this many steps, and `STEPS_FACTOR` times those of the search that found it. */
+/** A search for a smaller contradiction gets this many steps. Without optional calls, it also gets `STEPS_FACTOR` times those of the first search. */
 const STEPS_MIN = 50_000;
 const STEPS_FACTOR = 4;
 /** The searches for a smaller contradiction end after this many, or after as many as `UNDECIDED_MAX` without a result. */
@@ -30,11 +30,10 @@ export function checkModel(calls: readonly RankedCall[], model: Model, stepsMax:
   const suspects = new Set(
     demands.filter(({ called, output }) => called < blocked.returned && output !== null),
   );
-  const stepsOfEach = STEPS_MIN + STEPS_FACTOR * steps;
-  const strong = shrink(demands, suspects, model, stepsOfEach, true);
+  const strong = shrink(demands, suspects, model, STEPS_MIN, true);
   const { kept, isMinimal } = strong.isMinimal
     ? strong
-    : shrink(demands, suspects, model, stepsOfEach, false);
+    : shrink(demands, suspects, model, STEPS_MIN + STEPS_FACTOR * steps, false);
   const sources = new Set(kept.map(({ source }) => source));
   const notes = [
     ...(strong.isMinimal
@@ -61,16 +60,20 @@ function shrink(
   const until = suspects.values().reduce((last, { returned }) => Math.max(last, returned), 0);
   const prefix = demands.filter(({ called }) => called < until);
   let [searches, undecided] = [0, 0];
-  const kept = minimalSubset([...suspects], (relaxed) => {
+  const contradicts = (checked: ReadonlySet<Demand>): boolean => {
     searches += 1;
     // One undecided search already rules out a minimal set with optional calls.
     if (searches > SEARCHES_MAX || undecided >= (isOptional ? 1 : UNDECIDED_MAX)) return false;
-    const weaker = prefix.map((one) =>
-      suspects.has(one) && !relaxed.has(one) ? one : { ...one, output: null, isOptional },
-    );
+    const weaker = prefix.map((one) => (checked.has(one) ? one : { ...one, output: null, isOptional }));
     const { result } = searchModel(weaker, model, stepsMax);
     if (result === 'undecided') undecided += 1;
     return typeof result !== 'string';
-  });
+  };
+  // A contradiction usually lies among the last few calls. Beginning with those saves most of the searches.
+  const latest = (count: number): Set<Demand> => new Set([...suspects].slice(-count));
+  let count = 1;
+  while (count < suspects.size && !contradicts(latest(count))) count *= 4;
+  const within = latest(count);
+  const kept = minimalSubset([...within], (relaxed) => contradicts(within.difference(relaxed)));
   return { kept, isMinimal: undecided === 0 && searches <= SEARCHES_MAX };
 }
