@@ -1,8 +1,8 @@
 import { deflateSync } from 'node:zlib';
-import { describeMessage } from '../../../../src/raft/describe.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 import type { WorldObservation } from '../../../worlds/checkers/checker.ts';
 import { describeObservation } from '../../../worlds/world/results/describe-observation.ts';
+import { describeSent } from '../../../worlds/world/results/describe-sent.ts';
 import { describeChanges, parseStateParts, type StateParts } from '../state-parts.ts';
 import { packLines } from './packed-lines.ts';
 import type { PackedSteps } from './timeline.ts';
@@ -69,13 +69,13 @@ export class RecordedSteps {
         return;
       case 'sent': {
         const { to, message } = observation.envelope;
-        const line = `${replica} -> ${to.id} ${describeMessage(message)}`;
+        const line = `${replica} -> ${to.id} ${describeSent(message)}`;
         this.#begin(line, this.#add(atMs, line));
         return;
       }
       case 'received': {
         const { from, message } = observation.envelope;
-        const description = describeMessage(message);
+        const description = describeSent(message);
         // An arrival is normally stored on the matching send event. For the second copy of a duplicated
         // message that event is already used, so record the arrival as an event of its own.
         if (!this.#end(atMs, `${from.id} -> ${replica} ${description}`))

@@ -1,6 +1,7 @@
 import type { Observation } from '../../../../src/node/base/observation.ts';
-import { describeEffect, describeEvent, describeMessage } from '../../../../src/raft/describe.ts';
+import { describeEffect, describeEvent } from '../../../../src/raft/describe.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
+import { describeSent } from './describe-sent.ts';
 
 /** Describes one observed event as a line of a trace, starting with the replica's id. */
 export function describeObservation(world: WorldObservation): string {
@@ -39,9 +40,9 @@ function describe(observation: Observation): string {
     case 'write-failed':
       return `storage failed: ${messageOf(observation.error)}`;
     case 'sent':
-      return `-> ${observation.envelope.to.id} ${describeMessage(observation.envelope.message)}`;
+      return `-> ${observation.envelope.to.id} ${describeSent(observation.envelope.message)}`;
     case 'received':
-      return `<- ${observation.envelope.from.id} ${describeMessage(observation.envelope.message)}`;
+      return `<- ${observation.envelope.from.id} ${describeSent(observation.envelope.message)}`;
     case 'applied':
       return `applied entry ${observation.entry.index} of term ${observation.entry.term}`;
     case 'read-called':
