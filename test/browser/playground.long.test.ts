@@ -279,3 +279,52 @@ it.each(['crash', 'cut-off'] as const)('the tour does not ask to repair a remove
   run.advanceTo(3000);
   expect(suggest(run).text).not.toContain(id);
 });
+
+itInBrowser('Space runs the playground after a click on a replica, which stays selected', async (open) => {
+  const page = await open(linkAfter(() => {}));
+  await leader(page).click();
+  await page.keyboard.press('Space');
+  await page.getByRole('button', { name: 'Pause' }).waitFor({ timeout: 5000 });
+  expect(await leader(page).getAttribute('aria-pressed')).toBe('true');
+});
+
+itInBrowser('the tour stays at its proposal if a follower has refused one', async (open) => {
+  const page = await open(linkAfter(() => {}));
+  await page
+    .getByRole('button', { name: /^n\d follower/ })
+    .first()
+    .click();
+  await page.keyboard.press('v');
+  await page.locator('.now').getByText('refused').first().waitFor();
+  expect(await page.locator('.suggested button').textContent()).toBe('Propose a value');
+});
+
+itInBrowser(
+  'a replica stays isolated when a member is added, also in the exported scenario',
+  async (open) => {
+    const page = await open(linkAfter(() => {}));
+    const follower = page.getByRole('button', { name: /^n\d follower/ }).first();
+    const id = (await follower.getAttribute('aria-label')).slice(0, 2);
+    await follower.click();
+    await click(page, 'Isolate');
+    await page.keyboard.press('Escape');
+    await click(page, 'Add n4');
+    await page.keyboard.press(id.slice(1));
+    expect(await page.getByRole('checkbox', { name: 'to n4' }).isChecked()).toBe(false);
+    await click(page, 'Open as scenario');
+    const text = await page.getByRole('textbox').inputValue();
+    expect(text).toContain(`partition: {on: ${id}, from: [n4]}`);
+    expect((await runScenario(parseScenario(text), { seed: 1 })).verdict).toBe('passed');
+    await click(page, 'Reconnect');
+    await page.locator('.link.cut').first().waitFor({ state: 'detached' });
+  },
+);
+
+itInBrowser('four presses of Tab reach the link to a moment of a long run', async (open) => {
+  const page = await open(linkAfter((run) => run.goTo(500)));
+  for (let presses = 0; presses < 4; presses += 1) await page.keyboard.press('Tab');
+  await page.keyboard.press('Enter');
+  await page.getByText('This link leads to step 500,').waitFor({ timeout: 5000 });
+  await page.getByRole('textbox').click();
+  expect(await page.evaluate('document.activeElement.tagName')).toBe('TEXTAREA');
+});

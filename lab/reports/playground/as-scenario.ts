@@ -146,6 +146,9 @@ class ExportedTimeline {
         if (this.#members.has(action.id) === (action.kind === 'add')) break;
         this.#members[action.kind === 'add' ? 'add' : 'delete'](action.id);
         this.#steps.push({ atMs, yaml: `membership: {${action.kind}: ${action.id}}` });
+        // A new replica begins with its links to the isolated ones cut.
+        for (const { id } of this.#world.replicas)
+          if (this.#world.network.isCut(id, action.id)) this.#updateCuts(id, atMs);
         break;
       case 'hand-over':
         this.#successor = action.to;

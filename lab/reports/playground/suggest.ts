@@ -14,7 +14,10 @@ export interface Suggestion {
 /** Returns the next hint of the guided tour: an election, a commit, a crash, a partition, and rewinding. */
 export function suggest({ world, pastActions }: Run): Suggestion {
   const { leader, replicas, network } = world;
-  const done = pastActions.map(({ action }) => action.kind);
+  const done = pastActions.flatMap(({ after }) => {
+    const cause = world.steps[after]?.cause;
+    return cause?.kind === 'action' && cause.refused === null ? cause.action.kind : [];
+  });
   const did = (kind: Action['kind']): boolean => done.includes(kind);
   // A removed replica would not catch up, so the tour asks for nothing about it.
   const configuration = leader?.entries.findLast((entry) => entry.kind === 'configuration')?.configuration;

@@ -29,6 +29,8 @@ export class World {
   #now = 0;
   readonly #seed: number;
   #proposed = 0;
+  /** The replicas that the user has isolated, and not reconnected. Another replica can lose all its links without that intent. */
+  readonly #cutOff = new Set<NodeId>();
 
   constructor({ seed, replicas }: Setup) {
     this.#seed = seed;
@@ -175,6 +177,7 @@ export class World {
       }
       case 'cut-off':
       case 'reconnect': {
+        this.#cutOff[action.kind === 'cut-off' ? 'add' : 'delete'](action.id);
         const others = this.replicas.filter(({ id }) => id !== action.id);
         const changed = others.filter(({ id }) =>
           this.network.setCut(now, [action.id, id], action.kind === 'cut-off'),
@@ -224,6 +227,11 @@ export class World {
     if (refused !== null || this.replica(id) !== undefined) return refused;
     const initial = { hardState: { term: 0, votedFor: null }, entries: [] };
     const replica = new Replica(id, initial, randomStream(this.#seed, id));
+    // An isolation also holds towards a new replica, unless the user has mended one of its links.
+    for (const isolated of this.#cutOff) {
+      if (this.replicas.every((one) => one.id === isolated || this.network.isCut(one.id, isolated)))
+        this.network.setCut(this.#now, [isolated, id], true);
+    }
     this.replicas.push(replica);
     this.#start(replica);
     return null;

@@ -37,10 +37,12 @@ class Playground extends Component {
     this.#loadFromUrl();
     addEventListener('hashchange', () => this.#loadFromUrl());
     addEventListener('keydown', (event) => this.#onKey(event));
-    // Remove the focus after a mouse click, or the next Space would press the same button again. Keyboard
-    // activation keeps the focus.
-    addEventListener('click', ({ target, detail }) => {
-      if (detail > 0 && target instanceof HTMLElement) target.blur();
+    // Remove the focus after a mouse click, or the next Space would press the same button or replica again. Keyboard
+    // activation keeps the focus, and so does a text that the user may want to copy.
+    addEventListener('click', ({ detail }) => {
+      const focused = document.activeElement;
+      const isControl = focused instanceof SVGElement || focused instanceof HTMLElement;
+      if (detail > 0 && isControl && !(focused instanceof HTMLTextAreaElement)) focused.blur();
     });
     requestAnimationFrame((now) => this.#frame(now));
   }
@@ -92,6 +94,26 @@ class Playground extends Component {
       <>
         <header>
           <h1>Kontiki playground</h1>
+          {/* These come before the long lists of buttons, so that a few presses of Tab reach them. */}
+          <div class="row">
+            Start a new cluster with
+            {[3, 5, 7].map((replicas) => (
+              <button
+                key={replicas}
+                type="button"
+                onClick={() => {
+                  // The URL would otherwise still lead to the former cluster.
+                  history.replaceState(null, '', '#');
+                  this.#isLinkInvalid = false;
+                  this.#seed += 1;
+                  this.#change((it) => it.begin(replicas, this.#seed));
+                }}
+              >
+                {replicas} replicas
+              </button>
+            ))}
+          </div>
+          <Sharing key={generation} player={player} />
           <p>
             How <a href="https://raft.github.io">Raft</a> keeps replicas in agreement. This page runs the real
             Raft core of Kontiki; only the clock, disks and network are simulated.
@@ -131,25 +153,6 @@ class Playground extends Component {
           </div>
         </main>
         <footer>
-          <Sharing key={generation} player={player} />
-          <div class="row">
-            Start a new cluster with
-            {[3, 5, 7].map((replicas) => (
-              <button
-                key={replicas}
-                type="button"
-                onClick={() => {
-                  // The URL would otherwise still lead to the former cluster.
-                  history.replaceState(null, '', '#');
-                  this.#isLinkInvalid = false;
-                  this.#seed += 1;
-                  this.#change((it) => it.begin(replicas, this.#seed));
-                }}
-              >
-                {replicas} replicas
-              </button>
-            ))}
-          </div>
           <dl class="keys">
             {keyHelp.map(([key, does]) => (
               <div key={key}>
