@@ -27,6 +27,8 @@ export interface Column {
   readonly cells: readonly string[];
   /** How each figure differs from the first row's, such as `+120 ms`. It is empty in that row, and where a figure is missing. */
   readonly differences?: readonly string[];
+  /** Which cells hold the column's best figure, or verdicts with a violation. */
+  readonly marks?: readonly ('best' | 'bad' | null)[];
 }
 
 /**
@@ -70,27 +72,36 @@ export function columnsOf(rows: readonly ComparedRuns[]): Column[] {
     heading: string,
     figureOf: (row: ComparedRuns) => number | null,
     format: (figure: number | null) => string = formatMs,
+    best: (...figures: number[]) => number = Math.min,
   ): Column => {
     const figures = rows.map((row) => figureOf({ ...row, results: measuredRuns(row.results) }));
     const [first = null] = figures;
-    const differences = figures.map((figure, at) =>
-      at === 0 || figure === null || first === null
-        ? ''
-        : `${signOf(figure - first)}${format(Math.abs(figure - first))}`,
-    );
-    return { group, heading, cells: figures.map(format), differences };
+    const differences = figures.map((figure, at) => {
+      if (at === 0 || figure === null || first === null) return '';
+      // Equal means can differ by a rounding error.
+      const difference = Number((figure - first).toFixed(9));
+      return `${signOf(difference)}${format(Math.abs(difference))}`;
+    });
+    const cells = figures.map(format);
+    const rivals = figures.map((figure, at) => (hasPassed(rows[at]) ? figure : null));
+    const bestCell = format(best(...rivals.filter((figure) => figure !== null)));
+    const isBest = rivals.map((figure, at) => figure !== null && cells[at] === bestCell);
+    const isTie = rivals.every((figure, at) => figure === null || isBest[at]);
+    return { group, heading, cells, differences, marks: isBest.map((is) => (is && !isTie ? 'best' : null)) };
   };
   const stalls = ({ results }: ComparedRuns): number[] => results.flatMap((run) => stallOf(run) ?? []);
   const perRun = (
     heading: string,
     measure: (run: RunResult) => number | undefined,
     format = formatMean,
+    best = Math.min,
   ): Column =>
     column(
       'mean of a run',
       heading,
       ({ results }) => meanOf(results.flatMap((run) => measure(run) ?? [])),
       format,
+      best,
     );
   const stall = areProbes ? 'time without commits of probes' : 'time without commits';
   const latency = areProbes ? 'probe latency' : 'latency';
@@ -101,13 +112,14 @@ export function columnsOf(rows: readonly ComparedRuns[]): Column[] {
       heading: 'verdicts',
       isText: true,
       cells: rows.map(({ results }) => describeVerdicts(results)),
+      marks: rows.map((row) => (violationsOf(row) > 0 ? 'bad' : null)),
     },
     column(stall, 'median', (row) => medianOf(stalls(row))),
     column(stall, 'p99', (row) => percentileOfValues(stalls(row), 99)),
     column(stall, 'longest', (row) => largestOf(stalls(row))),
     column(latency, 'p50', ({ latencies }) => percentileOf(latencies, 50)),
     column(latency, 'p99', ({ latencies }) => percentileOf(latencies, 99)),
-    ...(areProbes ? [] : [perRun('calls/s', ({ rate }) => rate?.achieved)]),
+    ...(areProbes ? [] : [perRun('calls/s', ({ rate }) => rate?.achieved, formatMean, Math.max)]),
     perRun(areProbes ? 'failed probes' : 'failed', (run) => ifCalled(run, run.operations.failed)),
     perRun('unknown', (run) => ifCalled(run, run.operations.unknown)),
     // Every run begins with an election, which says nothing about its settings.
@@ -116,6 +128,28 @@ export function columnsOf(rows: readonly ComparedRuns[]): Column[] {
       ? [perRun('on disk', (run) => bytesOnDisk(run) ?? undefined, formatBytes)]
       : []),
   ];
+}
+
+const hasPassed = (row: ComparedRuns | undefined): boolean =>
+  row?.results.every(({ verdict }) => verdict === 'passed') === true;
+
+export function violationsOf({ results }: ComparedRuns): number {
+  return results.filter(({ verdict }) => verdict === 'violated').length;
+}
+
+/** Names the only row whose runs all passed, or else the one of those with the shortest median time without commits. */
+function winnerNotes(rows: readonly ComparedRuns[]): string[] {
+  const nameAt = (at: number): string =>
+    labelColumns(rows)
+      .map(({ heading, cells }) => `${heading} ${cells[at]}`)
+      .join(', ');
+  if (rows.length > 1 && rows.filter(hasPassed).length === 1)
+    return [`The winner is ${nameAt(rows.findIndex(hasPassed))}, because only its runs all passed.`];
+  const { group, marks = [] } = columnsOf(rows).find(({ heading }) => heading === 'median') ?? {};
+  const at = marks.indexOf('best');
+  return at < 0 || at !== marks.lastIndexOf('best')
+    ? []
+    : [`Of the rows whose runs all passed, ${nameAt(at)} wins by the median ${group}.`];
 }
 
 const signOf = (difference: number): string => (difference === 0 ? '±' : difference > 0 ? '+' : '−');
@@ -132,6 +166,7 @@ export function footnotesOf(rows: readonly ComparedRuns[]): string[] {
   const all = rows.flatMap(({ results }) => results);
   const stopped = all.length - measuredRuns(all).length;
   return [
+    ...winnerNotes(rows),
     ...(stopped === 0
       ? []
       : [

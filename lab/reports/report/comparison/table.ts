@@ -12,7 +12,7 @@ const GROUP_GAP = '    ';
 /** Formats a table with one row for each scenario or variant. Ends with a newline. */
 export function formatComparison(rows: readonly ComparedRuns[], style: Style): string {
   const columns = columnsOf(rows);
-  const blocks = groupsOf(columns).map(linesOfGroup);
+  const blocks = groupsOf(columns).map((group) => linesOfGroup(group, style));
   const [groups = '', headings = '', ...body] = (blocks[0] ?? []).map((_, line) =>
     blocks
       .map((block) => block[line])
@@ -81,11 +81,15 @@ function failureRemarks(results: readonly RunResult[]): Remark[] {
 }
 
 /** Returns lines of equal width: the group's heading, the columns' headings, and the rows. */
-function linesOfGroup(columns: readonly Column[]): string[] {
+function linesOfGroup(columns: readonly Column[], style: Style): string[] {
+  const cellOf = ({ cells, marks }: Column, row: number): string => {
+    const [text = '', mark] = [cells[row], marks?.[row]];
+    return mark === 'best' ? style.good(text) : mark === 'bad' ? style.bad(text) : text;
+  };
   const lines = table(
     [
       columns.map(({ heading }) => heading),
-      ...(columns[0]?.cells ?? []).map((_, row) => columns.map(({ cells }) => cells[row] ?? '')),
+      ...(columns[0]?.cells ?? []).map((_, row) => columns.map((column) => cellOf(column, row))),
     ],
     { rightAligned: columns.flatMap(({ isText }, at) => (isText ? [] : at)) },
   );

@@ -14,6 +14,7 @@ import {
   medianOf,
   percentileOfValues,
   stallOf,
+  violationsOf,
 } from '../comparison/figures.ts';
 import { element, escapeHtml } from './markup.ts';
 
@@ -80,10 +81,11 @@ function figuresMarkup(rows: readonly ComparedRuns[]): string {
     element(
       'tr',
       {},
-      ...columns.map(({ cells, differences, isText }) =>
+      ...columns.map(({ cells, differences, isText, marks }) =>
         element(
           'td',
-          { class: classOf(isText) },
+          { class: [classOf(isText), marks?.[at]].filter(Boolean).join(' ') || undefined },
+          marks?.[at] === 'bad' ? '✗ ' : '',
           escapeHtml(cells[at] ?? ''),
           differences?.[at] ? element('small', {}, differences[at]) : '',
         ),
@@ -93,7 +95,13 @@ function figuresMarkup(rows: readonly ComparedRuns[]): string {
   return element(
     'table',
     { class: 'figures' },
-    rows.length > 1 ? element('caption', {}, 'Below a figure is its difference from the first row.') : '',
+    rows.length > 1
+      ? element(
+          'caption',
+          {},
+          'Bold figures are the best of the rows whose runs all passed. Below a figure is its difference from the first row.',
+        )
+      : '',
     element('tr', {}, ...groups),
     element('tr', {}, ...headings),
     ...body,
@@ -105,13 +113,19 @@ function distributionsMarkup(rows: readonly ComparedRuns[], measures: readonly M
   const all = rows.flatMap(({ results }) => measuredRuns(results));
   const axes = measures.map((measure) => axisOf(all.flatMap((run) => measure.of(run) ?? [])));
   const headings = [...labels.map(({ heading }) => heading), ...measures.map(({ title }) => title)];
-  const body = rows.map(({ results }, at) =>
+  const violated = (row: ComparedRuns): string =>
+    violationsOf(row) === 0
+      ? ''
+      : element('small', { class: 'bad' }, `✗ ${violationsOf(row)} violated, not drawn`);
+  const body = rows.map((row, at) =>
     element(
       'tr',
       {},
-      ...labels.map(({ cells }) => element('th', { scope: 'row' }, escapeHtml(cells[at] ?? ''))),
+      ...labels.map(({ cells }, column) =>
+        element('th', { scope: 'row' }, escapeHtml(cells[at] ?? ''), column === 0 ? violated(row) : ''),
+      ),
       ...measures.map((measure, column) =>
-        element('td', {}, stripMarkup(measuredRuns(results), measure, axes[column] as Axis)),
+        element('td', {}, stripMarkup(measuredRuns(row.results), measure, axes[column] as Axis)),
       ),
     ),
   );

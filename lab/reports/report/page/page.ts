@@ -13,6 +13,7 @@ import { failedWithoutCluster } from '../without-cluster.ts';
 import { callsMarkup } from './calls-markup.ts';
 import { comparisonMarkup } from './comparison-markup.ts';
 import { evidenceMarkup } from './evidence-markup.ts';
+import { marksStyle } from './marks-style.ts';
 import { element, escapeHtml } from './markup.ts';
 import { buildPageData } from './page-data.ts';
 import { pageStyle } from './page-style.ts';
@@ -52,7 +53,7 @@ export function formatPage(
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">
 <title>${escapeHtml(title)}</title>
-<style>${pageStyle}</style>
+<style>${pageStyle}${marksStyle}</style>
 ${isComparison ? element('h1', {}, escapeHtml(title)) + setupMarkup(compared, command) + comparisonMarkup(compared) : ''}${results.length > 1 || recorded === null ? renderRunTable(results, recorded?.result ?? null, isComparison) : ''}
 ${recorded === null ? '' : renderRun(recorded, isComparison)}
 </html>
@@ -82,7 +83,7 @@ ${renderViolation(result, timeline)}
 ${renderOmissions(result)}${renderTestOutput(result)}${renderApplication(recording)}${renderEvents(result, timeline)}
 <section id="run" tabindex="0" aria-label="Timeline of the run. Arrow keys pan, plus and minus zoom, and comma and full stop go to the previous and next step.">
 <p class="tools">${buttons}</p>
-<canvas role="img" aria-describedby="seen"></canvas>
+<div><canvas role="img" aria-describedby="seen"></canvas><div id="axis" aria-hidden="true"></div></div>
 <p class="key">${legend}</p>
 <p id="seen" role="status"></p>
 <p>Point at the timeline for details. Click on it, or press <kbd>.</kbd>, to see each replica's state at that moment and what changed. Zoom in to see messages.</p>

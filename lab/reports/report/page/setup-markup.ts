@@ -4,6 +4,8 @@ import { packageVersion } from '../../../../src/tooling/package.ts';
 import { formatCounted } from '../../../../src/tooling/quantities.ts';
 import { linkConditionsOf } from '../../../model/scenario/link-conditions.ts';
 import type { LinkSpec, Scenario } from '../../../model/scenario/scenario.ts';
+import { inlineYaml } from '../../../model/scenario/yaml-document.ts';
+import { documentOf } from '../../../scenarios/parser/parse.ts';
 import type { RunResult } from '../../../worlds/world/results/run-result.ts';
 import { differencesOf } from '../comparison/differences.ts';
 import type { ComparedRuns } from '../comparison/figures.ts';
@@ -81,10 +83,8 @@ function describeRows(some: readonly RunResult[], all: readonly RunResult[]): st
   return setting === undefined ? `in ${some.map(nameOf).join(', ')}` : `with ${setting}`;
 }
 
-function setupOf(
-  { description, cluster, network, durationMs }: Scenario,
-  first: RunResult,
-): Record<string, string[]> {
+function setupOf(scenario: Scenario, first: RunResult): Record<string, string[]> {
+  const { description, cluster, network, durationMs } = scenario;
   const where = first.world === 'processes' ? 'on real processes' : 'in the simulator';
   const { latency, lossPerMille, duplicatePerMille, bytesPerSecond = null } = network;
   const baseline = {
@@ -102,7 +102,7 @@ function setupOf(
       ...(network.links ?? []).map(describeLink),
       `${network.links ? 'all other links' : 'all links'}: ${textOf(baseline)}`,
     ],
-    [`Faults with seed ${first.seed}`]: faultsOf(first),
+    Faults: faultsOf(scenario),
   };
 }
 
@@ -117,12 +117,13 @@ function textOf(conditions: Omit<LinkSpec, 'on' | 'from'>): string {
     .join(', ');
 }
 
-function faultsOf({ injections }: RunResult): string[] {
-  const lines = injections.slice(0, FAULTS_SHOWN).map(({ atMs, writtenAtMs = atMs, healedAtMs, what }) => {
-    const lasting =
-      healedAtMs === null ? '' : ` for ${formatDuration(Math.round((healedAtMs - atMs) / 100) * 100)}`;
-    return `at ${formatDuration(Math.round(writtenAtMs))}${lasting}, ${what}`;
+/** Lists the steps as they were written. A run's own faults depend on its seed, and end with it at a violation. */
+function faultsOf(scenario: Scenario): string[] {
+  const steps: readonly Record<string, unknown>[] = Object(documentOf(scenario)).timeline ?? [];
+  const lines = steps.slice(0, FAULTS_SHOWN).map(({ at, for: lasting, ...fault }) => {
+    const settings = Object.entries(fault).map(([key, value]) => `${key}: ${inlineYaml(value)}`);
+    return `at ${at}${lasting === undefined ? '' : ` for ${lasting}`}, ${settings.join(', ')}`;
   });
-  if (injections.length > FAULTS_SHOWN) lines.push(`and ${injections.length - FAULTS_SHOWN} more`);
-  return lines.length === 0 ? ['none'] : lines;
+  if (steps.length > FAULTS_SHOWN) lines.push(`and ${steps.length - FAULTS_SHOWN} more`);
+  return scenario.timeline.length === 0 ? ['none'] : lines;
 }

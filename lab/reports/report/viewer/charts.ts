@@ -3,6 +3,7 @@ import type { Band, Layout } from './layout.ts';
 import { lowerBound, type Operations } from './operations.ts';
 import type { Painter } from './painter.ts';
 import { type Span, ticksOf } from './span.ts';
+import { ticksAcross } from './time-axis.ts';
 
 /**
  * This file draws the HTML report's charts without a chart library, because they must share one time axis
@@ -191,11 +192,10 @@ export function drawOutage(
   painter.text(text, textAt, y, textWidth + 1, 'bad');
 }
 
-export function drawAxis(painter: Painter, { axis }: Layout): void {
-  for (const { atMs, label } of ticksOf(painter.span, Math.max(2, painter.width / 90))) {
+export function drawGrid(painter: Painter, { axis }: Layout): void {
+  for (const { atMs } of ticksAcross(painter.span, painter.width)) {
     const x = painter.x(atMs);
     painter.line([x, 0], [x, axis], 'line');
-    painter.text(label, x + 3, axis + 6, 80, 'faint');
   }
 }
 

@@ -17,8 +17,8 @@ export interface Layout {
   readonly throughput: Band;
   /** Null if the run recorded no indexes, as on real processes. */
   readonly indexes: Band | null;
+  /** The lower edge of the canvas, below which the time axis has its labels. */
   readonly axis: number;
-  readonly height: number;
 }
 
 export const FAULT_ROW = 18;
@@ -46,7 +46,6 @@ export function layoutOf({ faults, lanes }: TimelineData): Layout {
     throughput,
     indexes,
     axis,
-    height: axis + 16,
   };
 }
 

@@ -1,5 +1,5 @@
 import type { TimelineData } from '../page/timeline.ts';
-import { drawAxis, drawIndexes, drawLatencies, drawOutage, drawThroughput } from './charts.ts';
+import { drawGrid, drawIndexes, drawLatencies, drawOutage, drawThroughput } from './charts.ts';
 import { showMoment } from './cursor.ts';
 import { calledNear, detailsAt, transitNear, type View } from './details.ts';
 import { listen } from './gestures.ts';
@@ -11,6 +11,7 @@ import { Painter } from './painter.ts';
 import { around, moved, type Span, zoomed } from './span.ts';
 import { type Step, Steps } from './steps.ts';
 import { summarize } from './summary.ts';
+import { TimeAxis } from './time-axis.ts';
 import { Tooltip } from './tooltip.ts';
 
 /**
@@ -31,6 +32,7 @@ export class Viewer {
   readonly #steps: Steps;
   readonly #canvas: HTMLCanvasElement;
   readonly #tooltip = new Tooltip(find('#tooltip'));
+  readonly #axis = new TimeAxis(find('#axis'), find('#moment'));
   #span: Span;
   #cursorMs: number | null = null;
   /**
@@ -52,7 +54,7 @@ export class Viewer {
   }
 
   start(): void {
-    this.#canvas.style.height = `${this.#layout.height}px`;
+    this.#canvas.style.height = `${this.#layout.axis}px`;
     new ResizeObserver(() => this.#scheduleRender()).observe(this.#canvas);
     matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => this.#scheduleRender());
     listen(find('#run'), this.#canvas, {
@@ -189,8 +191,9 @@ export class Viewer {
 
   #draw(): void {
     const [timeline, layout, isZoomedIn] = [this.#timeline, this.#layout, this.#isZoomedIn];
-    const painter = new Painter(this.#canvas, layout.height, this.#span);
-    drawAxis(painter, layout);
+    const painter = new Painter(this.#canvas, layout.axis, this.#span);
+    this.#axis.show(this.#span);
+    drawGrid(painter, layout);
     drawFaults(painter, timeline, layout, isZoomedIn);
     drawLanes(painter, timeline, layout, isZoomedIn);
     const steps = isZoomedIn ? this.#nearSteps() : [];

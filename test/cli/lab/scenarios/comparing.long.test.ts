@@ -329,3 +329,30 @@ timeline: [{at: 1000ms, crash: {on: leader, power: true}}]`;
     'timeline.1 is not set instead of {at: 2s, pause: n1}',
   ]);
 });
+
+itInBrowser(
+  'the report shows the faults as written, and marks the violations and the winner',
+  async (open) => {
+    const report = join(temporaryFolder(), 'report.html');
+    const file = fileWith(`${SMALL.replace('crash', 'partition')}expect: {new-leader-within: 800ms}\n`);
+    const timeouts = sets('cluster.election-timeout=500ms..600ms,250ms..300ms,1s..2s');
+    const { out } = await kontiki('run', file, '--runs', '2', '--report', report, ...timeouts);
+    const winner = 'election-timeout 250ms..300ms wins by the median time without commits';
+    expect(out).toContain(winner);
+    expect(out).toMatch(/n\d -> n\d (fitness|consistency) bytes=\d+/);
+    expect(out).not.toContain('RepairAnswer');
+    const page = await open(report);
+    const setup = await page.locator('.setup dd').allTextContents();
+    expect(setup.filter((line) => line.startsWith('at '))).toEqual([
+      'at 500ms for 1200ms, partition: leader',
+    ]);
+    await page.getByText(winner).waitFor();
+    const classesIn = (column: number) =>
+      page
+        .locator(`.figures td:nth-child(${column})`)
+        .evaluateAll((cells) => cells.map((cell) => cell.className));
+    expect(await classesIn(2)).toEqual(['', '', 'bad']);
+    expect(await classesIn(3)).toEqual(['figure', 'figure best', 'figure']);
+    expect(await page.locator('.distributions .bad').allTextContents()).toEqual(['✗ 2 violated, not drawn']);
+  },
+);

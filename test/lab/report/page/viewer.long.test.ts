@@ -261,3 +261,19 @@ it('the report gives the error message and the replica of an outside client, als
     new RegExp(`\\(OutcomeUnknown: the command may or may not be applied: .*, at ${on[0]}\\)$`),
   );
 });
+
+itInBrowser(
+  'at 1366 by 768, the time axis is visible with and without the panel of a moment',
+  async (open) => {
+    partitioned ??= recordedRun(partition);
+    const page = await open(fileOf(await partitioned), { viewport: { width: 1366, height: 768 } });
+    const isAxisOnTop = `(() => {
+    const box = document.querySelector('#axis span:nth-child(2)')?.getBoundingClientRect();
+    return box && document.elementFromPoint(box.x + 5, box.y + box.height / 2)?.closest('#axis') != null;
+  })()`;
+    await page.waitForFunction(isAxisOnTop, null, { timeout: 5000 });
+    await page.locator('canvas').click({ position: { x: 500, y: 60 } });
+    await page.locator('#moment .states').waitFor();
+    await page.waitForFunction(isAxisOnTop, null, { timeout: 5000 });
+  },
+);
