@@ -3,6 +3,8 @@ import {
   CYCLE,
   FIXED_SLOTS,
   LENT_SLOTS,
+  RECENT_EVERY,
+  RECENT_FEATURES,
   WITH_LEAD_IN,
   WITHOUT_OWN_SLOT,
 } from '../../scenarios/features/slots.ts';
@@ -31,7 +33,8 @@ const owners = new Map(
  *
  * Without a focus, any two cycles of consecutive runs include every feature. Each feature owns one slot of the cycle, and that
  * run focuses on it if none of the previous cycle had it. So at most `2 * CYCLE - 1` runs lie between two that have the feature.
- * Most features are drawn at random anyway, and leave their slot to an ordinary run.
+ * Most features are drawn at random anyway, and leave their slot free. A recent feature takes a free slot
+ * whenever those features have had less than their share, and an ordinary run takes it otherwise.
  */
 export class RunSchedule {
   readonly #random: SimulatedRandom;
@@ -39,6 +42,7 @@ export class RunSchedule {
   /** The number of the latest run that had each feature. */
   readonly #latest = new Map<Feature, number>();
   #number = 0;
+  #recentRuns = 0;
 
   constructor(seed: number, focus: Feature | undefined) {
     this.#random = SimulatedRandom.fromSeed(seed).stream('campaign');
@@ -61,7 +65,13 @@ export class RunSchedule {
     if (FIXED_SLOTS.has(slot)) return FIXED_SLOTS.get(slot);
     const owner = owners.get(slot);
     const isDue = owner !== undefined && this.#number - (this.#latest.get(owner) ?? -1) > CYCLE;
-    return isDue ? owner : LENT_SLOTS.get(slot);
+    return isDue ? owner : (LENT_SLOTS.get(slot) ?? this.#takeRecentTurn());
+  }
+
+  #takeRecentTurn(): Feature | undefined {
+    if (RECENT_EVERY * this.#recentRuns >= this.#number) return undefined;
+    this.#recentRuns += 1;
+    return RECENT_FEATURES[(this.#recentRuns - 1) % RECENT_FEATURES.length]?.feature;
   }
 }
 

@@ -20,14 +20,24 @@ export const FIXED_SLOTS: ReadonlyMap<number, Feature> = new Map([
 export const LENT_SLOTS: ReadonlyMap<number, Feature> = new Map([
   ...[2, 10, 23, 35].map((slot) => [slot, storageFeature] as const),
   [47, connectionsFeature],
-  [5, callersFeature],
-  ...[4, 18, 28, 36, 40].map((slot) => [slot, queuesFeature] as const),
 ]);
-/** These focuses get only the slots above. Each other one also owns a slot, which it uses when it is due. */
+/** One run in this many focuses on a recent feature. */
+export const RECENT_EVERY = 5;
+/**
+ * The features of the latest two releases take those runs in this order. Queues and leases share one feature, which therefore has
+ * two turns. A test fails once a feature here is older: give it a share in `LENT_SLOTS` or `focusPerMille` instead.
+ */
+export const RECENT_FEATURES: readonly { readonly feature: Feature; readonly since: string }[] = [
+  { feature: queuesFeature, since: '0.13.0' },
+  { feature: callersFeature, since: '0.13.0' },
+  { feature: queuesFeature, since: '0.13.0' },
+];
+/** These focuses get only the runs above. Each other one also owns a slot, which it uses when it is due. */
 export const WITHOUT_OWN_SLOT: readonly Feature[] = [
   serviceWritesFeature,
   tenantsFeature,
   ...LENT_SLOTS.values(),
+  ...RECENT_FEATURES.map(({ feature }) => feature),
 ];
 /** In the slots of this focus, the faults wait until its definition is active. */
 export const WITH_LEAD_IN: Feature = writesFeature;

@@ -9,6 +9,7 @@ import { RunSchedule } from '../../../lab/kontiki-tests/fuzz/run-schedule.ts';
 import { shrink } from '../../../lab/kontiki-tests/fuzz/shrink.ts';
 import { focusable } from '../../../lab/kontiki-tests/fuzz/situations.ts';
 import { inlinePool, type WorkerPool } from '../../../lab/kontiki-tests/fuzz/worker-pool.ts';
+import { RECENT_FEATURES } from '../../../lab/scenarios/features/slots.ts';
 import type { ScenarioDocument, Settings, StepDocument } from '../../../lab/scenarios/generators/document.ts';
 import { restrictToFaultModel } from '../../../lab/scenarios/generators/fault-model.ts';
 import { withServiceableLimits } from '../../../lab/scenarios/generators/generate-limits.ts';
@@ -228,19 +229,28 @@ describe('randomly generated scenarios', () => {
     expect(await requestsOf(6, false)).not.toEqual(requests);
   });
 
-  it.each([1, 2])('have every feature, and replicated writes, in any 100 runs of seed %i', (seed) => {
-    const schedule = new RunSchedule(seed, undefined);
-    const runs = Array.from({ length: 260 }, () => schedule.next());
-    for (let from = 0; from + 100 <= runs.length; from += 1) {
-      const window = runs.slice(from, from + 100);
-      const had = new Set(window.flatMap(({ features }) => features));
-      const withWrites = window.filter(({ candidate }) => candidate.document.workload.definition?.replicate);
-      expect(focusable.filter((one) => !had.has(one))).toEqual([]);
-      expect(withWrites.length).toBeGreaterThanOrEqual(15);
-      const services = window.map(({ request }) => request.scenario.workload.service);
-      expect(services.filter((one) => one?.replicate === 'writes' && one.watches)).toHaveLength(6);
-    }
-  });
+  it.each([1, 2])(
+    'have every feature, replicated writes and a fifth of recent features in any 100 runs of seed %i',
+    (seed) => {
+      const schedule = new RunSchedule(seed, undefined);
+      const runs = Array.from({ length: 260 }, () => schedule.next());
+      for (let from = 0; from + 100 <= runs.length; from += 1) {
+        const window = runs.slice(from, from + 100);
+        const had = new Set(window.flatMap(({ features }) => features));
+        const withWrites = window.filter(
+          ({ candidate }) => candidate.document.workload.definition?.replicate,
+        );
+        expect(focusable.filter((one) => !had.has(one))).toEqual([]);
+        expect(withWrites.length).toBeGreaterThanOrEqual(15);
+        const recent = window.filter(({ features }) =>
+          RECENT_FEATURES.some(({ feature }) => features.includes(feature)),
+        );
+        expect(Math.abs(recent.length - 20)).toBeLessThanOrEqual(2);
+        const services = window.map(({ request }) => request.scenario.workload.service);
+        expect(services.filter((one) => one?.replicate === 'writes' && one.watches)).toHaveLength(6);
+      }
+    },
+  );
 
   it('serve calls before their first fault if they replicate writes or begin with a rollout', () => {
     const schedule = new RunSchedule(1, undefined);

@@ -61,7 +61,7 @@ describe('three replicas or five', TIMEOUT, () => {
       );
     expect(page).toContain('<title>regions: a comparison of cluster.replicas, with 1 seed</title>');
     expect(page).toContain('<dd>n1 and n2, n4: latency 33..37 ms</dd>');
-    expect(page).toContain('<dd>at 2s for 11s, partition: ');
+    expect(page).toContain('<dd>at 2s for 11s, partition: n1</dd>');
     expect(page).toMatch(/<details><summary>All 2 runs/);
   });
 
