@@ -51,7 +51,7 @@ function generateAlone(random: SimulatedRandom): ScenarioDocument {
     },
     network: random.chance(500) ? { latency: '1ms..10ms' } : {},
     disk: {},
-    workload: { clients: 1, 'operations-per-second': 5, keys: 1, callers: random.integer(2, 6) },
+    workload: { clients: 1, 'operations-per-second': 5, keys: 1, callers: random.integer(4, 8) },
     duration: DURATION_MS / 1000,
     timeline: generateFaults(random, random.integer(300, 1500), DURATION_MS),
     expect: {},

@@ -1,8 +1,10 @@
 // These calls have the form of the protocol. A `Coordinator` would hide what a member has sent beyond the range of a watch.
-import { prefixEnd, successor } from '../../../../src/coordination/key-order.ts';
+import { successor } from '../../../../src/coordination/key-order.ts';
 import {
   AS_CALLER,
   type CoordinationCommand,
+  JOB_KEY_PREFIX,
+  JOB_REQUEST_PREFIX,
   KEY_STREAM,
   type KeyEvent,
   type Queries,
@@ -10,12 +12,15 @@ import {
 } from '../../../../src/coordination/protocol.ts';
 import { pick } from '../../generators/families.ts';
 import type { CallJudge, JudgedCall } from './call-judge.ts';
-import { AREAS, type CallerModel } from './caller-model.ts';
+import { AREAS } from './caller-model.ts';
 import type { AnyClient, Episode, GroupCalls } from './episode.ts';
+import { drawRange, isInRange } from './key-ranges.ts';
+import { LockCalls, type OwnedLease } from './lock-calls.ts';
 
 /** No lease expires during a run. */
 const TTL_MS = 3_600_000;
 const PAGE = 1000;
+const JOB_AREAS = [`${JOB_KEY_PREFIX}mail`, `${JOB_REQUEST_PREFIX}mail`];
 
 type Effects = Pick<JudgedCall, 'isAllowed' | 'adds' | 'removes'>;
 
@@ -27,15 +32,24 @@ export class KeyCalls implements GroupCalls {
   readonly #judge: CallJudge;
   readonly #keys: string[] = [];
   /** Other callers try to use these leases. No caller that may revoke one does, so each must last. */
-  readonly #leases: { readonly id: number; readonly owner: CallerModel }[] = [];
+  readonly #leases: OwnedLease[] = [];
+  /** Each of these leases gets one attempt to revoke it. */
+  readonly #spareLeases: OwnedLease[] = [];
+  readonly #locks: LockCalls;
   #lastKey = 0;
 
   constructor(judge: CallJudge) {
     this.#judge = judge;
+    this.#locks = new LockCalls(judge, this.#leases);
   }
 
   make(episode: Episode): Promise<unknown> {
+    if (episode.random.chance(350)) return this.#locks.make(episode);
     return pick<() => Promise<unknown>>(episode.random, [
+      () => this.#transactOnRange(episode),
+      () => this.#transactOnRange(episode),
+      () => this.#read(episode),
+      () => this.#revokeSpare(episode),
       () => this.#put(episode),
       () => this.#putSeveral(episode),
       () => this.#transact(episode),
@@ -65,7 +79,7 @@ export class KeyCalls implements GroupCalls {
 
   #newKey({ random }: Episode): string {
     this.#lastKey += 1;
-    return `${pick(random, AREAS)}${this.#lastKey}`;
+    return `${pick(random, random.chance(150) ? JOB_AREAS : AREAS)}${this.#lastKey}`;
   }
 
   #oldKey(episode: Episode): string {
@@ -120,6 +134,22 @@ export class KeyCalls implements GroupCalls {
     );
   }
 
+  /** A deletion is in the branch that does not run, where it must be allowed too. */
+  #transactOnRange(episode: Episode): Promise<unknown> {
+    const { caller, random } = episode;
+    const range = drawRange(random);
+    const [success, failure, isAllowed] = pick<readonly [Step[], Step[], boolean]>(random, [
+      [[['get', ...range, 5]], [], caller.mayReadRange(range)],
+      [[], [['get', ...range, 5]], caller.mayReadRange(range)],
+      [[], [['delete', ...range, false]], caller.mayWriteRange(range)],
+      [[], [['delete', ...range, true]], caller.mayWriteRange(range)],
+      [[], [], caller.mayUseStore],
+    ]);
+    return this.#propose(episode, ['transaction', [], success, failure], {
+      isAllowed: isAllowed && caller.mayUseSessions,
+    });
+  }
+
   #compare(episode: Episode): Promise<unknown> {
     const { caller } = episode;
     const key = this.#oldKey(episode);
@@ -138,24 +168,33 @@ export class KeyCalls implements GroupCalls {
 
   #read(episode: Episode): Promise<unknown> {
     const { caller, client, random } = episode;
-    const [key, area] = [this.#oldKey(episode), pick(random, AREAS)];
-    const [query, isAllowed] = random.chance(500)
+    const [key, range] = [this.#oldKey(episode), drawRange(random)];
+    const [query, isAllowed] = random.chance(300)
       ? [['get', key], caller.mayRead(key)]
-      : [['range', area, prefixEnd(area), 5, 0], caller.mayRead(`${area}*`)];
+      : [['range', ...range, 5, 0], caller.mayReadRange(range)];
     return this.#judge.make({ caller, text: JSON.stringify(query), isAllowed }, () => client.read(query));
   }
 
-  /** All values are numbers, so the strings of an event are its keys. */
+  /** All values are numbers, so the strings of an event are its keys. The event of a jump has none. */
   #watch({ caller, client, random, endLater }: Episode): Promise<void> {
-    const area = pick(random, AREAS);
-    const call = { caller, text: `a watch of ${area}`, isAllowed: caller.mayRead(`${area}*`) };
-    const events = client.subscribe<KeyEvent>(KEY_STREAM, {
-      keys: { from: area, to: prefixEnd(area) as string },
-    });
+    const isOfAll = random.chance(100);
+    const range = isOfAll ? (['', null] as const) : drawRange(random);
+    const [from, to] = range;
+    const call = {
+      caller,
+      text: `a watch of ${JSON.stringify(range)}`,
+      isAllowed: caller.mayReadRange(range),
+    };
+    const events = client.subscribe<KeyEvent>(
+      KEY_STREAM,
+      isOfAll ? {} : { keys: { from, ...(to !== null && { to }) } },
+    );
     endLater(() => events.close());
     return this.#judge.follow(call, events, ({ event }) => {
       const keys = event.filter((field) => typeof field === 'string');
-      const isOwn = keys.every((key) => caller.mayRead(key)) && keys.some((key) => key.startsWith(area));
+      const isOwn =
+        keys.every((key) => caller.mayRead(key)) &&
+        (keys.length === 0 || keys.some((key) => isInRange(key, range)));
       this.#judge.checkAnswer(call, event, isOwn);
     });
   }
@@ -165,16 +204,26 @@ export class KeyCalls implements GroupCalls {
     const made = await this.#propose(episode, ['grant', TTL_MS], { isAllowed: caller.mayHaveLeases });
     if (made === null) return;
     const id = made.answer as number;
-    if (random.chance(300)) return void (await this.#propose(episode, ['revoke', [id]], { isAllowed: true }));
+    if (random.chance(400)) return void this.#spareLeases.push({ id, owner: caller });
     this.#leases.push({ id, owner: caller });
     this.#judge.onAdded(leaseItem(id));
+  }
+
+  async #revokeSpare(episode: Episode): Promise<void> {
+    const { caller } = episode;
+    const spare = this.#spareLeases.pop();
+    if (spare === undefined) return;
+    const isAllowed = caller.mayHaveLeases && (caller.mayUseLeaseOf(spare.owner) || caller.hasAdmin('*'));
+    await this.#propose(episode, ['revoke', [spare.id]], { isAllowed });
   }
 
   async #useLease(episode: Episode): Promise<unknown> {
     const { caller, random } = episode;
     if (this.#leases.length === 0) return;
     const { id, owner } = pick(random, this.#leases);
-    const isAllowed = caller.mayUseLeaseOf(owner);
+    const isAllowed = caller.mayHaveLeases && caller.mayUseLeaseOf(owner);
+    const mayRevoke = isAllowed || caller.hasAdmin('*');
+    const put: Step = ['put', this.#newKey(episode), 1, id, false];
     const key = this.#newKey(episode);
     const ofAnother = [
       () => this.#propose(episode, ['revoke', [id]], { isAllowed }),
@@ -183,9 +232,15 @@ export class KeyCalls implements GroupCalls {
     return pick<() => Promise<unknown>>(random, [
       () => this.#write(episode, ['put', key, 1, id], [key], isAllowed),
       () => this.#write(episode, ['puts', [key, 1, id]], [key], isAllowed),
+      () => this.#write(episode, ['puts', [put[1], 1, 0, key, 1, id]], [put[1], key], isAllowed),
+      () => this.#write(episode, ['transaction', [], [put], []], [put[1]], isAllowed),
+      () =>
+        this.#propose(episode, ['transaction', [], [], [put]], {
+          isAllowed: isAllowed && caller.mayWrite(put[1]),
+        }),
       () => this.#propose(episode, ['renew', [id]], { isAllowed }),
-      () => this.#readLease(episode, id, isAllowed),
-      ...(isAllowed ? [] : ofAnother),
+      () => this.#readLease(episode, id, mayRevoke),
+      ...(mayRevoke ? [] : ofAnother),
     ])();
   }
 

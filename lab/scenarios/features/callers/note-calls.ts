@@ -1,6 +1,7 @@
 import { ORIGINAL_FORMAT } from '../../../../src/definition/base/envelope.ts';
 import type { CallTarget } from '../../../../src/definition/caller/call-target.ts';
 import type { Tables } from '../../../../src/definition/declaration/db.ts';
+import { queue } from '../../../../src/definition/declaration/queue.ts';
 import { stream, table } from '../../../../src/definition/declaration/tables.ts';
 import { defineStateMachine } from '../../../../src/definition/define.ts';
 import { hashData } from '../../../../src/definition/tables/row-writer.ts';
@@ -8,6 +9,7 @@ import { pick } from '../../generators/families.ts';
 import type { CallJudge, JudgedCall } from './call-judge.ts';
 import { USERS } from './caller-model.ts';
 import type { Episode, GroupCalls } from './episode.ts';
+import { HolderCalls, NOTES_QUEUE } from './holder-calls.ts';
 
 interface Seen {
   readonly caller: string | null;
@@ -33,7 +35,7 @@ function add({ notes }: Tables<typeof tables>, text: string, { caller, user }: S
 /** Every answer has the origin that its handler saw. */
 export const notes = defineStateMachine({
   replicate: 'writes',
-  tables,
+  tables: { ...tables, [NOTES_QUEUE]: queue() },
   events: { saved: stream<string>() },
   commands: {
     save(db, text: string, meta) {
@@ -41,6 +43,7 @@ export const notes = defineStateMachine({
       return add(db, text, meta);
     },
     saveQuietly: (db, text: string, meta) => add(db, text, meta),
+    touch: () => null,
     claim: (db, key: string, meta) => add(db, key, meta),
   },
   queries: {
@@ -58,14 +61,17 @@ const itemOf = ({ text, caller, user }: Omit<Note, 'id'>): string =>
 /** Calls the definition `notes`, with and without users. */
 export class NoteCalls implements GroupCalls {
   readonly #judge: CallJudge;
+  readonly #holders: HolderCalls;
   #texts = 0;
 
   constructor(judge: CallJudge) {
     this.#judge = judge;
+    this.#holders = new HolderCalls(judge);
   }
 
   async make(episode: Episode): Promise<unknown> {
     const { caller, client, random, endLater } = episode;
+    if (random.chance(300)) return this.#holders.make(episode);
     const judge = this.#judge;
     const user = random.chance(500) ? pick(random, USERS) : null;
     const bound = notes.bind(client as CallTarget, user === null ? {} : { user });

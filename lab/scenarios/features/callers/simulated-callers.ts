@@ -1,3 +1,5 @@
+import { adminSettings } from '../../../../src/client/admin/admin-options.ts';
+import { AdminServers } from '../../../../src/client/admin/admin-servers.ts';
 import { Client } from '../../../../src/client/client.ts';
 import { clientSettings } from '../../../../src/client/options.ts';
 import { CoordinationMachine } from '../../../../src/coordination/index.ts';
@@ -9,6 +11,7 @@ import type { SimulatedRandom } from '../../../worlds/world/simulated/engine/ran
 import type { Extension, SimulatedRun } from '../../../worlds/world/simulated/extension.ts';
 import { pick } from '../../generators/families.ts';
 import { OwnHosts, runToEnd } from '../own-hosts/own-hosts.ts';
+import { callAdmin } from './admin-calls.ts';
 import { CallJudge } from './call-judge.ts';
 import { CallerModel } from './caller-model.ts';
 import type { AnyClient, GroupCalls } from './episode.ts';
@@ -17,7 +20,10 @@ import { NoteCalls, notes } from './note-calls.ts';
 
 /** The number of the first client, which is above those of the other workloads. */
 const FIRST_CLIENT = 6_000_000;
-const PAUSE = { fromUs: 1000, toUs: 120_000 };
+const PAUSE = { fromUs: 1000, toUs: 60_000 };
+/** A caller gets a credential with other grants after this many calls, so that one run tries many combinations. */
+const CALLS_PER_CREDENTIAL = 20;
+const ADMIN_CALLS_PER_MILLE = 80;
 const WATCH_LASTS = { fromUs: 50_000, toUs: 900_000 };
 const TIMEOUT_MS = 1000;
 const RETRY_US = 50_000;
@@ -31,7 +37,8 @@ export class SimulatedCallers implements Extension {
   readonly #groups: ReadonlyMap<GroupId, GroupCalls>;
   readonly #hosts: OwnHosts;
   readonly #random: SimulatedRandom;
-  readonly #callers: readonly CallerModel[];
+  /** Null stands for the holder of the secret. */
+  readonly #names: readonly (string | null)[];
   #clients = 0;
   #isHealed = false;
   #workload: Promise<unknown> = Promise.resolve();
@@ -45,12 +52,12 @@ export class SimulatedCallers implements Extension {
     ]);
     this.#hosts = new OwnHosts(run, 'callers', [...this.#groups.keys()]);
     this.#random = run.simulation.random.stream('the callers');
-    const named = Array.from({ length: count }, (_, at) => CallerModel.draw(`caller${at + 1}`, this.#random));
-    this.#callers = [new CallerModel(null, []), ...named];
+    this.#names = [null, ...Array.from({ length: count }, (_, at) => `caller${at + 1}`)];
   }
 
   onProcessStart({ machine, process }: StartingProcess): undefined {
     this.#hosts.start(machine, process, () => ({
+      serveAdmin: { insecure: true },
       groups: (group) => ({
         serveClients: true,
         stateMachine: group === 'notes' ? notes.create() : new CoordinationMachine(),
@@ -63,8 +70,8 @@ export class SimulatedCallers implements Extension {
       checkers: [this.#judge.enforced, this.#judge.separate],
       start: () => {
         this.#workload = Promise.all(
-          this.#callers.flatMap((caller) =>
-            [...this.#groups].map(([group, calls]) => this.#callUntilHealed(caller, group, calls)),
+          this.#names.flatMap((name) =>
+            [...this.#groups].map(([group, calls]) => this.#callUntilHealed(name, group, calls)),
           ),
         );
       },
@@ -88,28 +95,45 @@ export class SimulatedCallers implements Extension {
       );
   }
 
-  async #callUntilHealed(caller: CallerModel, group: GroupId, calls: GroupCalls): Promise<void> {
+  async #callUntilHealed(name: string | null, group: GroupId, calls: GroupCalls): Promise<void> {
     const { simulation } = this.#run;
-    const random = this.#random.stream(`${caller.name} in ${group}`);
-    const client = this.#connect(caller, group, random);
+    const random = this.#random.stream(`${name} in ${group}`);
     const endLater = (end: () => unknown): void =>
       void simulation.sleep(random.duration(WATCH_LASTS)).then(end);
-    const made: Promise<unknown>[] = [];
+    const closed: Promise<unknown>[] = [];
     while (!this.#isHealed) {
-      made.push(calls.make({ caller, client, random, endLater }));
-      await simulation.sleep(random.duration(PAUSE));
+      const caller = name === null ? new CallerModel(null, []) : CallerModel.draw(name, random);
+      const { client, admin } = this.#connect(caller, group, random);
+      const made: Promise<unknown>[] = [];
+      while (made.length < CALLS_PER_CREDENTIAL && !this.#isHealed) {
+        made.push(
+          random.chance(ADMIN_CALLS_PER_MILLE)
+            ? callAdmin(this.#judge, caller, admin, random)
+            : calls.make({ caller, client, random, endLater }),
+        );
+        await simulation.sleep(random.duration(PAUSE));
+      }
+      closed.push(
+        Promise.all(made).then(() => {
+          admin.close();
+          return client.close();
+        }),
+      );
     }
-    await Promise.all(made);
-    await client.close();
+    await Promise.all(closed);
   }
 
-  #connect({ name, grants }: CallerModel, group: GroupId, random: SimulatedRandom): AnyClient {
+  #connect(
+    { name, grants }: CallerModel,
+    group: GroupId,
+    random: SimulatedRandom,
+  ): { client: AnyClient; admin: AdminServers } {
     const { members } = this.#hosts;
     const [nearest, isPinned] = [pick(random, members), random.chance(PINNED_PER_MILLE)];
     this.#clients += 1;
     const platform = this.#run.cluster.wiring.clientPlatform({
       number: FIRST_CLIENT + this.#clients,
-      name: `${name ?? 'the holder of the secret'} in ${group}`,
+      name: `${name ?? 'the holder of the secret'} in ${group} (client ${this.#clients})`,
       machine: nearest.id,
       breaksPerMille: pick(random, [0, 0, 20]),
       caller: name === null ? undefined : { name, grants, issuedAt: 0, expiresAt: null },
@@ -120,7 +144,10 @@ export class SimulatedCallers implements Extension {
       platform,
       requestTimeoutMs: TIMEOUT_MS,
     };
-    return new Client({ ...clientSettings(options), usesOnlySeeds: isPinned });
+    return {
+      client: new Client({ ...clientSettings(options), usesOnlySeeds: isPinned }),
+      admin: new AdminServers(adminSettings(options)),
+    };
   }
 
   async #readState(group: GroupId, calls: GroupCalls): Promise<string[]> {

@@ -9,6 +9,7 @@ import {
 import { table } from '../../../../src/definition/declaration/tables.ts';
 import { defineStateMachine } from '../../../../src/definition/define.ts';
 import type { EndedTask } from '../../../../src/definition/replica/queues/ended-tasks.ts';
+import { type AuditedRange, auditRange } from './range-audit.ts';
 
 export const QUEUE = 'tasks';
 
@@ -141,6 +142,7 @@ export function defineDepot(options: QueueOptions, failureOfEnd: (() => Error | 
         current: currentIdOf(tasks),
         ids: steps.map((step) => take(tasks, step, stamp.time)),
       }),
+      audit: ({ tasks }, range: AuditedRange) => auditRange(tasks, range),
       addLater: (_db, [serial, delayMs]: [number, number], { timers }) =>
         timers.set('add', String(serial), delayMs),
     },

@@ -63,6 +63,7 @@ function generateAlone(random: SimulatedRandom): ScenarioDocument {
     {},
     {},
     { shortage: true },
+    { 'command-size': '1KiB' },
     { 'command-size': pick(random, ['1KiB', '4KiB']) },
   ]);
   const deploys = random.chance(200);

@@ -141,7 +141,7 @@ export class HolderProgram {
       },
       {
         signal: closing.signal,
-        concurrency: pick(random, [1, 2, 8]),
+        concurrency: pick(random, [1, 2, 8, 32]),
         ttlMs: pick(random, TTLS_MS),
         ...(group === undefined ? {} : { group }),
         timeoutMs,
