@@ -37,6 +37,16 @@ export const metricCatalogue = {
     unit: 'yes=1',
     help: 'Whether the data directory was deleted while the replica ran. Its process may then hold the last copy.',
   },
+  raft_archives: {
+    kind: 'gauge',
+    unit: 'count',
+    help: 'The archives that have followed the log within a week, and since the replica started.',
+  },
+  raft_archive_delay_seconds: {
+    kind: 'gauge',
+    unit: 'seconds',
+    help: 'The time since the slowest archive last had every committed entry; 0 without an archive.',
+  },
   raft_quarantined_copies: {
     kind: 'gauge',
     unit: 'count',

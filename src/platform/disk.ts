@@ -24,11 +24,11 @@ export interface Disk {
   /**
    * Opens a file for reading and writing. `create` creates the file if it is missing, and `exclusive` rejects
    * with EEXIST if it exists. `readOnly`, which cannot be combined with those, also opens a file without
-   * write permission; methods that modify the file then reject.
+   * write permission; methods that modify the file then reject. A file that is created with `isPrivate` can be read only by its owner.
    */
   open(
     path: string,
-    options?: { create?: boolean; exclusive?: boolean; readOnly?: boolean },
+    options?: { create?: boolean; exclusive?: boolean; readOnly?: boolean; isPrivate?: boolean },
   ): Promise<DiskFile>;
   /**
    * Returns the names in a directory, sorted by UTF-16 code unit. Rejects with ENOENT if the directory is

@@ -35,6 +35,8 @@ export const sizes = {
   deferApplyEntriesMin: 16,
   /** The most entries that are considered for one response to a repair request, however small they are. */
   repairEntriesMax: 4096,
+  /** An archive begins a new file of entries at this size, and takes no new backup for fewer bytes of them. */
+  archiveFileBytes: 16 * 1024 * 1024,
   /** A backup reads its snapshot in chunks of this size. */
   backupChunkBytes: 1024 * 1024,
   /** The most groups that a host announces in one message. */

@@ -92,6 +92,8 @@ export interface NodeStatus {
   readonly rolledBack?: readonly NodeId[];
   /** Present while the replica has an empty log in place of a lost or quarantined one, and waits for its former cluster. */
   readonly awaitsReadmission?: true;
+  /** The archives that have followed this group within a week, and since this replica started. Absent if there are none. */
+  readonly archives?: readonly ArchiveStatus[];
   /** The storages, logs and states that the replica keeps in quarantine. Absent if there are none. */
   readonly quarantined?: readonly QuarantinedCopy[];
   /** The `zone` of the replica's `RaftHost`. Absent if it has declared none. */
@@ -282,3 +284,13 @@ export interface DamageStatus {
 
 /** The reason why a repair request to a peer returned no usable entries. */
 export type RepairFailure = RepairRefusal | 'no-answer' | 'wrong-answer';
+
+/** An archive that follows the log. See docs/reference/archive.md. */
+export interface ArchiveStatus {
+  /** The folder on the archive's own machine. */
+  readonly folder: string;
+  /** The time since the archive last had every committed entry. It is about a second while all is well. */
+  readonly behindMs: number;
+  /** The time since the archive last called a member. */
+  readonly silentMs: number;
+}

@@ -21,7 +21,8 @@ export async function readState(parts: AnyNodeParts, call: AdminCall): Promise<v
 
 export async function correctState(parts: AnyNodeParts, call: AdminCall): Promise<unknown> {
   const asked = operatorCallOf(call);
-  return hooksOf(parts).correct(asked, call);
+  const { callerName: caller } = call;
+  return hooksOf(parts).correct(caller === undefined ? asked : { ...asked, origin: { caller } }, call);
 }
 
 export function describeState(parts: AnyNodeParts, call: AdminCall): unknown {

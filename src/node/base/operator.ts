@@ -4,6 +4,8 @@ import type { RequestOptions } from '../../common/requests/request.ts';
 export interface OperatorCall {
   readonly request: object;
   readonly data?: Uint8Array | undefined;
+  /** Present for an operator with a credential. */
+  readonly origin?: { readonly caller: string } | undefined;
 }
 
 /** The part of a `NodePlugin` for a state machine whose state an operator can read and correct. */

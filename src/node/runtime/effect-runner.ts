@@ -15,6 +15,7 @@ import { type BootService, Change } from '../base/service.ts';
 import type { Consistency } from '../consistency/consistency.ts';
 import { type StallLimits, StallWatch } from '../disk/stall-watch.ts';
 import type { ApplyPace } from '../proposals/apply-pace.ts';
+import type { LogHolds } from '../snapshots/log-holds.ts';
 import { SnapshotContent } from '../snapshots/snapshot-content.ts';
 import { SnapshotReceiver } from '../snapshots/snapshot-receiver.ts';
 import type { SnapshotTaker } from '../snapshots/snapshot-taker.ts';
@@ -46,6 +47,7 @@ export class EffectRunner implements BootService {
   readonly #receiver: SnapshotReceiver;
   readonly #watch: StallWatch;
   readonly #pace: ApplyPace;
+  readonly #holds: LogHolds;
   readonly #process: CommandProcess | undefined;
   /** The index of the committed position that the storage has. */
   #savedIndex: Index;
@@ -57,8 +59,9 @@ export class EffectRunner implements BootService {
     settings: StallLimits & { readonly clock: Clock },
     { applier, taker, consistency, plugin }: EffectRunnerParts,
     actions: BootActions,
-    pace: ApplyPace,
+    { pace, holds }: { readonly pace: ApplyPace; readonly holds: LogHolds },
   ) {
+    this.#holds = holds;
     this.#boot = boot;
     this.#pace = pace;
     this.#applier = applier;
@@ -103,12 +106,15 @@ export class EffectRunner implements BootService {
         this.#actions.observe({ kind: 'snapshot-stored', meta, origin: 'taken' });
         this.#consistency.onSnapshotTaken(meta);
         this.#actions.emit('snapshot-taken', meta);
-        this.#actions.input((now) => core.snapshotTaken(now, meta, keepFrom));
+        this.#holds.compact(meta, keepFrom);
       },
       postponed: () => this.#actions.schedule(this.snapshots),
       storageFailed: this.#actions.storageFailed,
     });
-    this.#boot.log.onTooLong?.(() => this.#taker.shortenLog());
+    this.#boot.log.onTooLong?.(() => {
+      this.#holds.yield();
+      this.#taker.shortenLog();
+    });
     const { snapshot } = core.state;
     if (snapshot === null) return;
     if (this.#applier.persistent === null || restoredFrom !== null) this.#compactTo(snapshot);
@@ -120,9 +126,7 @@ export class EffectRunner implements BootService {
    * crash between storing a snapshot and compacting, the old entries would stay until the next snapshot.
    */
   #compactTo(snapshot: SnapshotMeta): void {
-    this.#actions.input((now, core) =>
-      core.snapshotTaken(now, snapshot, this.#taker.keepFrom(snapshot.index)),
-    );
+    this.#holds.compact(snapshot, this.#taker.keepFrom(snapshot.index));
   }
 
   /**

@@ -24,6 +24,7 @@ import { QuarantineList } from '../repair/quarantine-list.ts';
 import type { RecurringDamage } from '../repair/recurring-damage.ts';
 import type { AppliedSessions } from '../sessions/applied-sessions.ts';
 import type { SessionStamps } from '../sessions/session-stamps.ts';
+import { LogHolds, type LogHoldsParts } from '../snapshots/log-holds.ts';
 import { StampKeeper } from '../time/stamp-keeper.ts';
 import type { TimedState } from '../time/timed-state.ts';
 import type { OldEntriesParts } from '../versions/old-entries.ts';
@@ -41,7 +42,7 @@ export interface RunningBootParts extends EffectRunnerParts, VersionAgreementPar
   readonly settings: ClusterStartupSettings & StallLimits & VersionAgreementParts['settings'];
   readonly applier: EffectRunnerParts['applier'];
   readonly taker: EffectRunnerParts['taker'];
-  readonly disk: BootService;
+  readonly disk: BootService & LogHoldsParts['disk'];
   readonly leaderTasks: BootService;
   readonly standstill: BootService;
   readonly reads: BootService & VersionAgreementParts['reads'];
@@ -59,6 +60,8 @@ export interface RunningBootParts extends EffectRunnerParts, VersionAgreementPar
 export class RunningBoot {
   readonly boot: Boot;
   readonly state: RaftState;
+  readonly actions: BootActions;
+  readonly holds: LogHolds;
   readonly agreement: VersionAgreement;
   readonly admission: VersionAdmission;
   readonly plugin: RunningPlugin | undefined;
@@ -87,6 +90,8 @@ export class RunningBoot {
     const agreement = new VersionAgreement(state, clock, negotiation, parts, actions);
     this.boot = boot;
     this.state = state;
+    this.actions = actions;
+    this.holds = new LogHolds(state, clock, negotiation, parts, actions.input);
     this.#clock = clock;
     this.agreement = agreement;
     this.admission = new VersionAdmission(state, clock, negotiation, agreement, parts, actions);
@@ -107,6 +112,7 @@ export class RunningBoot {
       ...shared,
       snapshots: boot.snapshots,
       negotiation,
+      holds: this.holds,
       memory: this.memory,
       stamps: stampKeeper,
     });
@@ -123,7 +129,10 @@ export class RunningBoot {
       weights: parts.commandWeights,
     };
     this.forwarding = new Forwarding(boot, clock, parts.queue.outgoing, forwardingParts, actions);
-    this.effects = new EffectRunner(boot, settings, parts, actions, this.gate.pace);
+    this.effects = new EffectRunner(boot, settings, parts, actions, {
+      pace: this.gate.pace,
+      holds: this.holds,
+    });
     // The order matters for messages: each is offered to the services from the top, until one consumes it.
     // Negotiation must precede the repair, because it also uses its kinds of message.
     const services = [

@@ -72,6 +72,8 @@ export class SnapshotTaker {
   guard: SnapshotGuard | undefined;
   /** The snapshots that have failed since the last one succeeded, or null if none has. */
   failures: FailedSnapshots | null = null;
+  /** The size in the log of all entries that this process has applied. */
+  appliedBytes = 0;
   readonly #snapshot: (() => Iterable<Uint8Array> | AsyncIterable<Uint8Array>) | null;
   readonly #policy: SnapshotPolicy;
   readonly #applied: () => { readonly index: Index; readonly midCommand: boolean };
@@ -141,8 +143,12 @@ export class SnapshotTaker {
 
   /** Returns the index of the first entry that the log keeps after a snapshot at `index`. */
   keepFrom(index: Index): Index {
-    const lowest = Math.min(index, this.#obsoleteIndex()) + 1;
-    return Math.max(lowest, index - (this.#policy.keepEntries ?? KEEP_ENTRIES) + 1);
+    return Math.max(this.lowestKept(index), index - (this.#policy.keepEntries ?? KEEP_ENTRIES) + 1);
+  }
+
+  /** Returns the first entry that the log may keep for any purpose after a snapshot at `index`. */
+  lowestKept(index: Index): Index {
+    return Math.min(index, this.#obsoleteIndex()) + 1;
   }
 
   begin(boot: SnapshotTakerBoot): void {
@@ -205,6 +211,7 @@ export class SnapshotTaker {
 
   #count(index: Index, bytes: number): void {
     this.#bytesSince += bytes;
+    this.appliedBytes += bytes;
     try {
       const at = {
         index,

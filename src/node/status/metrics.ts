@@ -72,6 +72,7 @@ export function metricsOf(
   const { timed } = parts;
   const storage = parts.storage.stats();
   const disk = parts.disk.last;
+  const archives = replica.running?.holds.status ?? [];
   const quarantined = replica.running?.quarantines.copies ?? [];
   const memory = running ? replica.running?.memory?.status() : null;
   const consistency = parts.consistency.status;
@@ -85,6 +86,8 @@ export function metricsOf(
   return {
     raft_running: bit(running),
     raft_directory_lost: bit(replica.lost !== null),
+    raft_archives: archives.length,
+    raft_archive_delay_seconds: Math.max(0, ...archives.map(({ behindMs }) => behindMs / 1000)),
     raft_quarantined_copies: quarantined.length,
     raft_quarantined_bytes: quarantined.reduce((sum, { bytes }) => sum + bytes, 0),
     raft_is_leader: bit(running && state.role === 'leader'),

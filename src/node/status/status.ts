@@ -34,6 +34,7 @@ export function statusOf({
   const bootstrap = running?.startup.waiting ?? null;
   const { environment } = versions;
   const quarantined = running?.quarantines.copies ?? [];
+  const archives = running?.holds.status ?? [];
   const rolledBack = running?.boots.rollbacks.members ?? [];
   const memory = running?.memory?.status();
   const requestWeightMax = weights.maxOf('command');
@@ -80,6 +81,7 @@ export function statusOf({
     ...(taker.failures !== null && { failedSnapshots: taker.failures }),
     ...(rolledBack.length > 0 && { rolledBack }),
     ...(running?.startup.diagnostics.isQuarantined() && { awaitsReadmission: true }),
+    ...(archives.length > 0 && { archives }),
     ...(quarantined.length > 0 && { quarantined }),
     ...(environment === undefined ? {} : { environment }),
     ...(timed.isDeclared ? { timers: timed.status } : {}),

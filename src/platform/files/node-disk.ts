@@ -71,9 +71,9 @@ function systemDisk(): Disk {
     zerosAheadBytes: randomZerosAheadBytes(),
     // Windows keeps open files from being lost, and a check would delay the replacement of the file that it reads.
     checkIntervalMs: isWindows ? undefined : 1000,
-    async open(path, { create = false, exclusive = false, readOnly = false } = {}) {
+    async open(path, { create = false, exclusive = false, readOnly = false, isPrivate = false } = {}) {
       const flags = (readOnly ? O_RDONLY : O_RDWR) | (create ? O_CREAT : 0) | (exclusive ? O_EXCL : 0);
-      const fd = await open(path, flags, 0o640);
+      const fd = await open(path, flags, isPrivate ? 0o600 : 0o640);
       try {
         return new NodeFile(fd, (await fstat(fd)).size);
       } catch (error) {

@@ -11,7 +11,7 @@ import { isQuorum, quorumValue } from '../../raft/membership/quorum.ts';
 import { isSilent } from '../../raft/replication/presence.ts';
 import type { RaftState } from '../../raft/state.ts';
 import { type GroupSpace, groupSpaceOf } from '../../storage/local-files.ts';
-import { budgetOf, encodeRoom, isCramped, parseRoom, roomOf, type StorageUsage } from './disk-room.ts';
+import { budgetOf, encodeRoom, isCramped, isLow, parseRoom, roomOf, type StorageUsage } from './disk-room.ts';
 import type { DiskRoom, DiskUsage, RoomSource, SharedRoom, SpaceHooks } from './disk-usage.ts';
 
 type DiskBudgetParts = Pick<PluginNode, 'disk' | 'taker'>;
@@ -44,6 +44,7 @@ export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admit
   readonly #negotiation: Negotiation;
   readonly #writer: SpaceHooks;
   readonly #parts: DiskBudgetParts;
+  readonly #holds: PluginBoot['holds'];
   /** Absent unless the snapshots are files of Kontiki's own storage. */
   readonly #groupSpace: GroupSpace | undefined;
   readonly #timer: Timer;
@@ -66,6 +67,7 @@ export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admit
     this.#negotiation = boot.negotiation;
     this.#writer = writer;
     this.#parts = parts;
+    this.#holds = boot.holds;
     this.#groupSpace = groupSpaceOf(boot.snapshots);
     this.#timer = new Timer(boot.clock);
     boot.negotiation.handle(REPORT, ({ id }, body) => {
@@ -149,6 +151,7 @@ export class DiskBudget implements BootService, Pick<RoomSource, 'room' | 'admit
       this.#untriedUpTo = { bytes: this.#untriedBytes, index: state.log.lastIndex };
     }
     this.#own = { usage, room: roomOf(usage, storage), budgetBytes: budgetOf(usage, storage) };
+    if (isLow(usage, this.#own.room)) this.#holds.yield();
     this.#update();
     if (!this.#writer.isPaused) this.#report(this.#own.room);
   }

@@ -68,15 +68,16 @@ function capacityOf(
  *
  * @param quorumBytesMax - The size that the database may reach on a quorum.
  */
-export function isCramped(
-  { databaseBytes, headroomBytes }: DiskUsage,
-  own: DiskRoom,
-  quorumBytesMax: number,
-): boolean {
+export function isCramped(usage: DiskUsage, own: DiskRoom, quorumBytesMax: number): boolean {
+  const { databaseBytes } = usage;
   const growthBytes = Math.max(0, own.databaseBytesMax - databaseBytes);
-  const isLow = growthBytes < Math.max(headroomBytes, databaseBytes / 4);
   // Disks of one size differ a little, because their logs and snapshots do.
-  return isLow && quorumBytesMax - databaseBytes > 2 * growthBytes + databaseBytes / 16;
+  return isLow(usage, own) && quorumBytesMax - databaseBytes > 2 * growthBytes + databaseBytes / 16;
+}
+
+/** Whether the database has little room to grow on this member. */
+export function isLow({ databaseBytes, headroomBytes }: DiskUsage, own: DiskRoom): boolean {
+  return own.databaseBytesMax - databaseBytes < Math.max(headroomBytes, databaseBytes / 4);
 }
 
 const FIELDS = ['databaseBytesMax', 'filesBytesMax', 'unvacuumedBytesMax', 'diskBytes'] as const;

@@ -32,6 +32,7 @@ const smallValues = {
   firstTurnQueries: [1, 2],
   deferApplyEntriesMin: [1, 3],
   repairEntriesMax: [4, 16],
+  archiveFileBytes: [2000, 20_000],
   backupChunkBytes: [100, 1000],
   announcedGroupsMax: [1, 2],
   syncBatchBytes: [256, 1024],

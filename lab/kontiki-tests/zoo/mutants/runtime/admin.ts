@@ -7,7 +7,7 @@ export const adminMutants: readonly Mutant[] = [
     description: 'A linearizable backup is taken without first catching up with the leader.',
     source: 'dissertation 6.4',
     file: 'src/node/admin/group-operations.js',
-    edits: [{ find: 'await catchUp(target, call)', plant: '0' }],
+    edits: [{ find: 'await catchUp(target.parts, call)', plant: '0' }],
   },
   {
     name: 'admin-right-of-any-certificate',
