@@ -162,7 +162,7 @@ export type ReadRequest =
   | { readonly action: 'list' }
   | ({ readonly action: 'get' } & Selection)
   | ({ readonly action: 'get-by-index' } & IndexSelection)
-  | { readonly action: 'sample' | 'check-import'; readonly table: string }
+  | { readonly action: 'sample' | 'check-import' | 'check-undo'; readonly table: string }
   | ({ readonly action: 'survey-tasks' } & DeadTasks)
   | Correction;
 

@@ -2,9 +2,11 @@
 //
 //     [2, name of the handler, hash of the call or 0, outcome, row writes (replica/writes/row-writes.ts), changes]
 //
-// The name is for people who read the log, and ends with ` by CALLER` for the call of a named caller. Only an entry in a session has the hash, which tells a retry from another call.
+// The name is for people who read the log, and no replica uses it. It is `HANDLER by CALLER for "USER"`, without the parts that the call lacks.
+// Only an entry in a session has the hash, which tells a retry from another call.
 import { CommandFailed, type CommandRefused } from '../../common/errors.ts';
 import { FORMAT, isEnvelope, type Outcome } from '../base/envelope.ts';
+import type { Origin } from '../base/origin.ts';
 import { hashData } from '../tables/row-writer.ts';
 
 export const ENTRY_FORMAT = 2;
@@ -30,6 +32,23 @@ export type WritesEntry = readonly [
   rows: Uint8Array,
   changes: readonly Change[],
 ];
+
+/** The user is any text that the calling process chooses. It comes last and as JSON, so it cannot pose as another part. */
+export function entryName(handler: string, { caller, user }: Origin = {}): string {
+  const called = caller === undefined ? handler : `${handler} by ${caller}`;
+  return user === undefined ? called : `${called} for ${JSON.stringify(user)}`;
+}
+
+const ENTRY_NAME = /^(\S*)(?: by (\S+))?(?: for ("(?:[ !#-[\]-\uffff]|\\["\\bfnrt]|\\u[\da-f]{4})*"))?$/;
+
+export function parseEntryName(name: string): {
+  handler: string;
+  caller: string | null;
+  user: string | null;
+} {
+  const [, handler = name, caller = null, user] = ENTRY_NAME.exec(name) ?? [];
+  return { handler, caller, user: user === undefined ? null : JSON.parse(user) };
+}
 
 export const outcomeOf = (entry: WritesEntry): Outcome => entry[3];
 export const rowWritesOf = (entry: WritesEntry): Uint8Array => entry[4];

@@ -11,6 +11,7 @@ import { previewOf } from './corrections.ts';
 import { surveyDeadTasks } from './dead-tasks.ts';
 import { checkImport } from './import-check.ts';
 import { CELL_KEY, indexRangeOf, rangeOf, rowKeyIn } from './selection.ts';
+import { checkUndo } from './undo.ts';
 import { findTable, type Tables, visibleTables } from './visible-tables.ts';
 
 /** A sample has fewer rows if they would exceed about this size. */
@@ -23,6 +24,7 @@ export function readRows(tables: Tables, call: OperatorCall): Iterable<unknown> 
   if (request.action === 'get-by-index') return selectByIndex(tables, request);
   if (request.action === 'sample') return sample(tables, request.table);
   if (request.action === 'check-import') return [checkImport(tables, call)];
+  if (request.action === 'check-undo') return [checkUndo(tables, call)];
   if (request.action === 'survey-tasks') return surveyDeadTasks(tables, request);
   return request.action === 'get' ? select(tables, request) : [previewOf(tables, call)];
 }

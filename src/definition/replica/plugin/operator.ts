@@ -59,9 +59,11 @@ export function operatorHooks(
       whenActive(call.limits, () => browse(tables, request as RequestOf<Pages>, clock.wall())),
     async correct(asked, call) {
       const token = await whenActive(call.limits, () => tokenFor(asked));
-      // A correction may be what ends an overload, but an import or a retry of tasks must wait. A follower refuses it, because a
+      // A correction may be what ends an overload, but an import, an undo or a retry of tasks must wait. A follower refuses it, because a
       // token cannot be forwarded.
-      const priority = ['import', 'retry-tasks'].includes(Object(asked.request).action) ? 'normal' : 'high';
+      const priority = ['import', 'undo', 'retry-tasks'].includes(Object(asked.request).action)
+        ? 'normal'
+        : 'high';
       return queue.proposeEncoded(token, { ...call.limits, forward: false, priority });
     },
   };

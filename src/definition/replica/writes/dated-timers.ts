@@ -5,6 +5,8 @@ import { PREFIX_END } from '../../tables/sort-key.ts';
 import type { Store } from '../../tables/store.ts';
 import type { PendingDates } from './evaluation.ts';
 
+export const DATES_TABLE = '#dates';
+
 type DateRow = readonly [name: string, dateMs: number];
 
 /**
@@ -17,7 +19,7 @@ export class DatedTimers implements PendingDates {
 
   constructor(database: Database) {
     this.#database = database;
-    this.#rows = database.add('#dates', {
+    this.#rows = database.add(DATES_TABLE, {
       key: ([name]: DateRow) => name,
       indexes: { date: ([, dateMs]: DateRow) => dateMs },
     });

@@ -18,7 +18,14 @@ import type { Origin } from '../../base/origin.ts';
 import { inactiveCommand, isRefusalOfTables, malformedCall } from '../../base/refusals.ts';
 import type { Handler } from '../../declaration/plan.ts';
 import { LEASE_CALL } from '../../protocol/leases.ts';
-import { ENTRY_FORMAT, failureOutcome, isEvent, type WritesEntry } from '../../protocol/writes-entry.ts';
+import { UNDO } from '../../protocol/undo.ts';
+import {
+  ENTRY_FORMAT,
+  entryName,
+  failureOutcome,
+  isEvent,
+  type WritesEntry,
+} from '../../protocol/writes-entry.ts';
 import type { Database } from '../../tables/database.ts';
 import { checkWeight } from '../../tables/row-limits.ts';
 import { hashData } from '../../tables/row-writer.ts';
@@ -29,6 +36,7 @@ import { changeDeadTasks, isTaskBatch } from '../admin/dead-tasks.ts';
 import { IMPORT, importRows } from '../admin/imports.ts';
 import { changePause, isPause } from '../admin/pauses.ts';
 import { endLeases, isLeaseBatch, isStop, stopTask } from '../admin/stops.ts';
+import { isUndo, undoRows } from '../admin/undo.ts';
 import { parseTimerName } from '../handlers/handler-meta.ts';
 import { Handlers } from '../handlers/handlers.ts';
 import { isHoldersCall, isNeededInShortage } from '../handlers/holders.ts';
@@ -47,7 +55,7 @@ import { TimerRetries } from './timer-retries.ts';
 /** The fields of an entry other than the results of its handler. */
 interface Head {
   readonly handler: string;
-  readonly caller?: string | undefined;
+  readonly origin?: Origin | undefined;
   readonly hash: number;
   readonly codec: CommandCodec<unknown>;
 }
@@ -150,7 +158,7 @@ export class TableDraft implements Draft {
       const head = { handler: '', hash, codec };
       return this.#end(head, this.#encode(head, refusalOutcome(call)));
     }
-    const head = { handler: call[1], caller: originOf(call).caller, hash, codec };
+    const head = { handler: call[1], origin: originOf(call), hash, codec };
     const isShort = this.#context.shortage() !== null;
     const overShare = isShort ? undefined : this.#overShareOf(call);
     // A refusal cannot start the timer that deletes its record, so failing commands must end such a shortage.
@@ -218,10 +226,12 @@ export class TableDraft implements Draft {
   correct(call: OperatorCall, index: Index): Evaluated {
     this.#begin(index);
     const isImport = Object(call.request).action === 'import';
-    const head = { handler: isImport ? IMPORT : CORRECTION, hash: 0, codec: this.#codec };
+    const handler = isUndo(call.request) ? UNDO : isImport ? IMPORT : CORRECTION;
+    const head = { handler, origin: call.origin, hash: 0, codec: this.#codec };
     const limits = { entryBytesMax: this.#context.entryBytesMax, shortage: this.#context.shortage() };
     try {
       const entry = this.#attempt(head, () => {
+        if (isUndo(call.request)) return [1, undoRows(this.#handlers, call, limits)];
         if (isPause(call.request)) return [1, changePause(this.#handlers, call.request)];
         if (isStop(call.request)) return [1, stopTask(this.#handlers, call.request)];
         if (isLeaseBatch(call.request)) return [1, endLeases(this.#handlers, call.request, this.#meta)];
@@ -275,7 +285,7 @@ export class TableDraft implements Draft {
         if (head.handler === EXPIRY_TIMER) return entry;
         this.#checkWeight(entry);
         if (entry.length - this.#ownBytes <= entryBytesMax) return entry;
-        if (head.handler === CORRECTION || head.handler === IMPORT)
+        if ([CORRECTION, IMPORT, UNDO].includes(head.handler))
           throw new RangeError(
             `it takes ${entry.length} bytes, more than commandBytesMax (${entryBytesMax})`,
           );
@@ -390,10 +400,10 @@ export class TableDraft implements Draft {
 
   readonly #forgetLastWrite = (): void => void this.#writes.pop();
 
-  #encode({ handler, caller, hash, codec }: Head, outcome: Outcome): Uint8Array {
+  #encode({ handler, origin, hash, codec }: Head, outcome: Outcome): Uint8Array {
     const entry: WritesEntry = [
       ENTRY_FORMAT,
-      caller === undefined ? handler : `${handler} by ${caller}`,
+      entryName(handler, origin),
       hash,
       outcome,
       encodeWrites(this.#writes),
