@@ -14,6 +14,7 @@ Commands:
   run, fuzz        run a fault scenario, or search with random ones
   status, member   show the members and their problems, and add or remove one
   backup, restore  save a running cluster, and create a new one from that file
+  archive, undo    record every second, and take back a mistaken command
   rows, tasks      print or correct your tables, and retry or pause tasks
   sql, kv, jobs    use the SQL, keys and jobs of the ready-made service
 

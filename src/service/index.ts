@@ -6,6 +6,6 @@
 
 export type { ClusterPin } from '../client/cluster-identity.ts';
 export { MemberFailed } from './errors.ts';
-export type { MemberModule, ServiceOptions } from './options.ts';
+export type { ArchiveOptions, MemberModule, ServiceOptions } from './options.ts';
 export { serveMember } from './serve-member.ts';
 export { type Health, Service, type ServiceEvents, start } from './service.ts';

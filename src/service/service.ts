@@ -40,6 +40,7 @@ import { defaultLogger } from './monitoring/default-logger.ts';
 import { HealthMonitor, type Observed } from './monitoring/health-monitor.ts';
 import { logProcessWarnings } from './monitoring/process-warnings.ts';
 import {
+  type ArchiveOptions,
   type MachineTypes,
   type MemberModule,
   runsOnMain,
@@ -156,6 +157,8 @@ export class Service<Value = unknown, Module = unknown>
   #opened: Opened | null = null;
   #deleteDirectory: (() => void) | null = null;
   #backups: InstanceBackups | null = null;
+  readonly #archives = new Set<Promise<void>>();
+  readonly #archivesEnd = new AbortController();
   #areClientsClosed = false;
   #isStarted = false;
   #failure: MemberFailed | null = null;
@@ -295,6 +298,27 @@ export class Service<Value = unknown, Module = unknown>
       },
     });
     return this.#backups.take(to, options);
+  }
+
+  /**
+   * Keeps backups and every later entry in a folder, so that an operator can return to any second, or undo a command. It outlasts
+   * outages, and waits while another archive has the folder. See docs/guide/backup-and-recovery.md.
+   *
+   * @returns a promise that resolves once the signal or `close` has stopped the archive.
+   * @throws RecoveryRefused or the error of the file system if the folder cannot be used, or AdminRefused if the members refuse an archive.
+   */
+  archive(directory: string | URL, options: ArchiveOptions = {}): Promise<void> {
+    const running = this.#archive(directory, options);
+    this.#archives.add(running);
+    return running.finally(() => this.#archives.delete(running));
+  }
+
+  async #archive(directory: string | URL, options: ArchiveOptions): Promise<void> {
+    const closing = this.#archivesEnd.signal;
+    if (closing.aborted) throw new Closed();
+    const { archiveFrom } = await import('./archive/instance-archive.ts');
+    const settings = await this.#withOtherMembers(this.#member.clientSettings({}, this.id));
+    return archiveFrom({ settings, logger: this.#logger, closing }, directory, options);
   }
 
   /**
@@ -443,14 +467,20 @@ export class Service<Value = unknown, Module = unknown>
 
   /** A member calls the others only if its directory is lost, because one of them may then have later writes. */
   async #reachAllMembers(own: AnyClientSettings): Promise<AnyClientSettings | null> {
+    if (!this.#member.hasReplicas || this.#settings.members === null) return own;
+    const isLost = (await this.#ask('metrics'))?.some(([, metrics]) => metrics.raft_directory_lost === 1);
+    return isLost ? this.#withOtherMembers(own) : null;
+  }
+
+  async #withOtherMembers(own: AnyClientSettings): Promise<AnyClientSettings> {
     const settings = this.#settings;
     if (!this.#member.hasReplicas || settings.members === null) return own;
-    if (!(await this.#ask('metrics'))?.some(([, metrics]) => metrics.raft_directory_lost === 1)) return null;
     const module = await loadModule(settings, this.#options);
     const instance = { settings, module, clients: this.#clients, logger: this.#logger };
     const remote = new RemoteMembers(this.#platform, instance).clientSettings({});
     const dial: Dial = (to, request, owner) => (to.id === this.id ? own : remote).dial(to, request, owner);
-    return { ...own, members: remote.members, dial };
+    const members = remote.members.toSorted((a, b) => Number(b.id === this.id) - Number(a.id === this.id));
+    return { ...own, members, dial };
   }
 
   #connectSql(): SqlClient {
@@ -529,6 +559,8 @@ export class Service<Value = unknown, Module = unknown>
     // Tasks may still use the coordinator, and the callbacks of locks and jobs the other clients.
     if (this.#beforeClose.size > 0) await Promise.all([...this.#beforeClose].map((end) => end()));
     await this.coordinator.close();
+    this.#archivesEnd.abort();
+    if (this.#archives.size > 0) await Promise.allSettled(this.#archives);
     await this.#closeMember();
   }
 

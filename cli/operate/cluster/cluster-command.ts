@@ -62,7 +62,7 @@ export function clusterCommand(
   return interruptible(env, async (signal) => {
     try {
       const problems = [...(options.problems ?? [])];
-      const resolved = await resolveConnection(args, env, problems, /^(status|rows|tasks)\b/.test(name));
+      const resolved = await resolveConnection(args, env, problems, /^(status|rows|tasks|undo)\b/.test(name));
       const wantsService = args.service === true;
       if (wantsService && resolved.group !== undefined)
         problems.push('--service covers all groups, but --group, KONTIKI_GROUP or the config file names one');
@@ -97,7 +97,7 @@ export function clusterCommand(
   });
 }
 
-function withoutPassphrases(error: unknown, env: CliEnvironment): unknown {
+export function withoutPassphrases(error: unknown, env: CliEnvironment): unknown {
   const problems = inputProblemsOf(error);
   return problems === null ? error : new InvalidInput(...problems.map((one) => hideSettings(one, env)));
 }

@@ -42,6 +42,11 @@ export class Output {
     this.#print(this.isJson ? `${printableJson(json, 0)}\n` : textOf(lines));
   }
 
+  /** Prints lines to stdout, with or without `--json`. */
+  lines(lines: readonly string[]): void {
+    this.#print(textOf(lines));
+  }
+
   /** Prints lines to stderr. */
   note(...lines: readonly string[]): void {
     this.clearProgress();

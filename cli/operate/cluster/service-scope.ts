@@ -35,7 +35,7 @@ export interface Scoped {
 
 export function scopeOf(command: string, args: ScopeArguments): Scope {
   if (command === 'tasks end-leases') return 'all';
-  if (command.startsWith('rows') || command.startsWith('tasks')) return 'machine';
+  if (/^(rows|tasks|undo)/.test(command)) return 'machine';
   if (
     ['status', 'check', 'backup'].includes(command) ||
     (command.startsWith('member ') && command !== 'member list')

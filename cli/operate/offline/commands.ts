@@ -1,4 +1,5 @@
 import type { CommandDefinition } from '../../command.ts';
+import { atParameter } from '../past/commands.ts';
 
 /** The options that describe the cluster that `restore` or `recover` creates. */
 const newCluster = {
@@ -24,7 +25,7 @@ export const inspect = {
   description: 'Show the contents of backups and of the data directories of stopped replicas.',
   usage: '<dir-or-backup...> [--group <name>] [--entries <from..to>] [--json]',
   parameters: {
-    '<directories...>': 'data directories of stopped replicas, or backup files; never modified',
+    '<directories...>': 'data directories of stopped replicas, backup files or archives; never modified',
     '--entries <from..to>': 'print these log entries instead of the summary (both ends inclusive)',
     '--group <name>': 'show only this group; required with --entries if there are several groups',
     '--json': 'print the summary as JSON, or with --entries one line of JSON per entry',
@@ -38,7 +39,7 @@ term and vote, the range of the log, and its blocks and snapshots. Then lists
 any damage (corrupt or missing data) by shard, block and entries. For the
 directory of a RaftHost, also lists quarantined logs and the leftovers of
 removed groups. For a backup file, prints its cluster, group, position and
-members, and whether it is intact.
+members, and whether it is intact. For an archive, prints its ranges and gaps.
 
 --entries prints the entries themselves. A command is decoded with the default
 codec, or else shown as JSON or hex. Long commands are truncated. For a
@@ -64,7 +65,7 @@ export const verify = {
   description: 'Check every byte in backups and in the data directories of stopped replicas.',
   usage: '<dir-or-backup...> [--json] [--sign <key>]',
   parameters: {
-    '<directories...>': 'data directories of stopped replicas, or backup files; never modified',
+    '<directories...>': 'data directories of stopped replicas, backup files or archives; never modified',
     '--json': 'print the findings as JSON',
     '--sign <key>': 'print an audit report, signed with the Ed25519 private key in this file; implies --json',
   },
@@ -78,7 +79,8 @@ it, and also reports lost entries that a snapshot covers. Leftovers of a crash,
 such as a torn write, do not count as damage. To repair a damaged replica, keep
 a copy of its directory and start it: the other replicas repair it.
 
-For a backup file, checks its length and all of its checksums.
+For a backup file, checks its length and all of its checksums. For an archive,
+checks every file, and lists the ranges of moments and the gaps between them.
 
 An audit report adds the time, the version of Kontiki and the SHA-256 digest of
 every file to the findings. \`kontiki check-report\` checks its signature.
@@ -121,11 +123,14 @@ Exit codes:
 
 export const restore = {
   name: 'restore',
-  description: 'Create a new cluster from a backup.',
-  usage: '<backup> --out <dir> [--member <id=host:port>...] [options]',
+  description: 'Create a new cluster from a backup, or from a moment of an archive.',
+  usage: '<backup> [--at <date>] --out <dir> [--member <id=host:port>...] [options]',
   parameters: {
-    '<backup>': 'a file that `kontiki backup`, cluster.backup() or node.backup() wrote',
+    '<backup>':
+      'a file that `kontiki backup`, cluster.backup() or node.backup() wrote, or the folder of an archive',
     '[others...]': 'with --service, the backups of the other groups, if they were taken one by one',
+    ...atParameter,
+    '--cluster-id <id>': 'the cluster to restore, if an archive holds several',
     ...newCluster,
     '--backend <name>': { help: 'storage backend of the new members: files or level', default: 'files' },
     '--shards <n>': {
@@ -143,11 +148,13 @@ Either all directories are created or none. The new cluster gets a new cluster
 id. Start each replica on its directory as usual.
 
 For a service, each directory holds all groups, and is a KONTIKI_DIRECTORY.
+The members replay the entries of an archive when they start, with your code.
 
 If the data has locks, stop the former cluster first: the command waits until
 their leases have expired. The new fencing tokens start from this machine's date.
 
   kontiki restore shop.backup --out data
+  kontiki restore /backups/shop --at 2027-01-10T14:02Z --out data
   kontiki restore monday.backup --out data --member n1=10.0.0.1:7001 --member n2=10.0.0.2:7001
 
 Exit codes (nothing is created unless the code is 0):

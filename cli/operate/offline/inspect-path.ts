@@ -5,12 +5,15 @@ import {
   type InspectionOptions,
   inspectDirectory,
 } from '../../../src/storage/offline/inspection.ts';
+import { type ArchiveInspection, inspectArchive } from '../past/archive-report.ts';
+import { isArchive } from '../past/open-backup.ts';
 import type { ReadResult } from './read-only-command.ts';
 
-export type Found = Inspection | BackupInspection;
+export type Found = Inspection | BackupInspection | ArchiveInspection;
 
-/** Inspects a regular file as a backup, and any other path as a data directory. */
+/** Inspects a regular file as a backup, a folder with an archive's files as one, and any other path as a data directory. */
 export function inspectPath(path: string, options: InspectionOptions): Promise<Found> {
+  if (isArchive(path)) return inspectArchive(path, options);
   return isFile(path) ? inspectBackup(path, options) : inspectDirectory(path, options);
 }
 
@@ -35,9 +38,11 @@ export function jsonOfResults(
     const name = isBackup ? { file: path } : { directory: path };
     return { verdict: 'refused', ...name, reason: refused.reason, message: refused.message };
   });
+  const archives = entries.filter((entry) => 'archive' in entry);
   const backups = entries.filter((entry) => 'file' in entry);
   return {
-    directories: entries.filter((entry) => !('file' in entry)),
+    directories: entries.filter((entry) => !('file' in entry || 'archive' in entry)),
+    ...(archives.length > 0 && { archives }),
     ...(backups.length > 0 && { backups }),
   };
 }

@@ -12,6 +12,8 @@ import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { Output } from '../cluster/output.ts';
+import { formatArchive } from '../past/archive-report.ts';
+import { isArchive } from '../past/open-backup.ts';
 import type { inspect } from './commands.ts';
 import { formatFoundEntry, jsonOfFoundEntry } from './entry-line.ts';
 import { inspectPath, isFile, jsonOfResults } from './inspect-path.ts';
@@ -32,7 +34,7 @@ export async function inspectCommand(
     return readOnlyCommand(directories, env, {
       read: async (directory, options) => {
         const inspection = await inspectPath(directory, { ...options, decode: false });
-        if (group === undefined) return inspection;
+        if (group === undefined || 'archive' in inspection) return inspection;
         if (!('file' in inspection)) return filterByGroup(group, inspection);
         if (inspection.service !== undefined) return filterBackup(group, inspection, inspection.service);
         const found = inspection.header?.group ?? group;
@@ -44,7 +46,8 @@ export async function inspectCommand(
       },
       onResult: (read) => {
         if (read.refused !== null || output.isJson) return;
-        env.print('file' in read.value ? formatBackup(read.value) : formatInspection(read.value));
+        if ('archive' in read.value) env.print(formatArchive(read.value));
+        else env.print('file' in read.value ? formatBackup(read.value) : formatInspection(read.value));
       },
       onFinished: (results) => {
         if (output.isJson) output.result(jsonOfResults(results), []);
@@ -56,6 +59,11 @@ export async function inspectCommand(
   if (typeof range === 'string') return refuse(env, 'inspect', [range], 'read');
   return readOnlyCommand(directories, env, {
     read: async (directory, options) => {
+      if (isArchive(directory))
+        throw new InspectionRefused(
+          'not-a-storage',
+          `${directory} is an archive, whose entries \`kontiki history\` lists.`,
+        );
       if (isFile(directory)) {
         const why = '--entries needs a data directory: a backup holds a snapshot, and no log entries';
         throw new InspectionRefused('not-a-storage', `${directory} is a file. ${why}.`);

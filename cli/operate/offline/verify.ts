@@ -4,6 +4,7 @@ import { type CliEnvironment, FileRefused, refuse } from '../../environment.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { readPrivateKey } from '../../pem-file.ts';
 import { printableJson } from '../cluster/output.ts';
+import { formatArchive } from '../past/archive-report.ts';
 import { requireEd25519, signReport } from './audit-report.ts';
 import type { verify } from './commands.ts';
 import { type Found, inspectPath, jsonOfResults } from './inspect-path.ts';
@@ -27,7 +28,11 @@ export async function verifyCommand(
     read: (path, options) => inspectPath(path, { ...options, decode: true, digests: key !== null }),
     onResult: (read) => {
       if (read.refused !== null || json) return;
-      env.print('file' in read.value ? formatBackupVerification(read.value) : formatVerification(read.value));
+      if ('archive' in read.value) env.print(formatArchive(read.value));
+      else
+        env.print(
+          'file' in read.value ? formatBackupVerification(read.value) : formatVerification(read.value),
+        );
     },
     onFinished: (results) => {
       const report = jsonOfResults(results, (found) => ({

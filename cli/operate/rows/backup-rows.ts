@@ -1,18 +1,10 @@
-import { ChunkReader } from '../../../src/common/chunk-reader.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
-import { isOfItems } from '../../../src/common/items/items.ts';
 import type { Selection, TableSummary } from '../../../src/definition/protocol/admin.ts';
 import { rangeOf, unknownTable } from '../../../src/definition/replica/admin/selection.ts';
-import { forEachRow, type OnRow } from '../../../src/definition/replica/admin/snapshot-rows.ts';
 import { type Encoded, encodeRow } from '../../../src/definition/tables/row-writer.ts';
-import { readSnapshotHead } from '../../../src/node/snapshots/snapshot-head.ts';
-import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
+import { forEachPastRow, type OnPastRow } from '../../../src/service/archive/rows/past-rows.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
-import {
-  type VerifiedBackup,
-  type VerifiedFile,
-  withBackupGroups,
-} from '../../../src/storage/offline/backup-file.ts';
+import type { BackupSource, VerifiedBackup, VerifiedFile } from '../../../src/storage/offline/backup-file.ts';
 import { messageOf } from '../../environment.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
 import { InvalidInput } from '../cluster/failures.ts';
@@ -21,12 +13,13 @@ import type { RowSink, RowSource } from './row-source.ts';
 
 interface BackupOptions extends Pick<ClusterContext, 'output' | 'signal'> {
   readonly path: string;
+  readonly source: BackupSource;
   readonly group: string | undefined;
   /** The id of any group of a service stands for the whole service. */
   readonly clusterId: string | undefined;
 }
 
-/** Reads the rows in a backup, once its checksums are verified. A backup is a snapshot, and has no later log entries. */
+/** Reads the rows in a backup or in a moment of an archive, once its checksums are verified. */
 export class BackupRows implements RowSource {
   readonly #options: BackupOptions;
 
@@ -35,36 +28,49 @@ export class BackupRows implements RowSource {
   }
 
   async list(): Promise<readonly TableSummary[]> {
-    const tables = new Map<string, TableSummary & { bytes: number }>();
-    await this.#scan((table, key, row): undefined => {
-      const summary = tables.get(table.name) ?? { ...table, bytes: 0 };
-      summary.bytes += key.length + (encodeRow(row) as Encoded).length;
-      tables.set(table.name, summary);
-    });
+    const tables = new Map<string, TableSummary>();
+    await this.#scan(
+      () => true,
+      ({ name, kind }, key, row): undefined => {
+        const { rows = 0, bytes = 0 } = tables.get(name) ?? {};
+        const added = key.length + (encodeRow(row) as Encoded).length;
+        tables.set(name, { name, kind: rows === 0 ? kind : 'table', rows: rows + 1, bytes: bytes + added });
+      },
+    );
     return [...tables.values()];
   }
 
   async read(selection: Selection, sink: RowSink): Promise<void> {
+    const { from, to } = rangeOf(selection, 'table');
+    const isSelected = (table: string, key: string): boolean =>
+      table === selection.table && key >= from && key < to;
     const names = new Set<string>();
-    let range: ReturnType<typeof rangeOf> | null = null;
-    await this.#scan((table, key, row) => {
+    let hasBegun = false;
+    const written = await this.#scan(isSelected, (table, key, row) => {
       names.add(table.name);
       if (table.name !== selection.table) return;
-      if (range === null) sink.begin(table);
-      range ??= rangeOf(selection, table.kind);
-      if (key >= range.from && key < range.to)
+      // This refuses a key for a cell.
+      if (!hasBegun) rangeOf(selection, table.kind);
+      if (!hasBegun) sink.begin(table);
+      hasBegun = true;
+      if (isSelected(table.name, key))
         return sink.add(key, table.kind === 'cell' ? (row as unknown[])[0] : row);
     });
-    if (range === null)
-      throw unknownTable(selection.table, [...names], 'the backup, which leaves out empty tables,');
+    if (!hasBegun && !written.includes(selection.table))
+      throw unknownTable(
+        selection.table,
+        [...names, ...written],
+        'the backup, which leaves out empty tables,',
+      );
   }
 
-  async #scan(onRow: OnRow): Promise<void> {
-    const { path, signal } = this.#options;
+  async #scan(
+    isWanted: (table: string, key: string) => boolean,
+    onRow: OnPastRow,
+  ): Promise<readonly string[]> {
+    const { path, source } = this.#options;
     try {
-      await withBackupGroups(nodeDisk(), path, signal, (file) =>
-        forEachRow(this.#itemsOf(this.#groupIn(file)), onRow),
-      );
+      return await source((file) => forEachPastRow(this.#withProgress(this.#groupIn(file)), isWanted, onRow));
     } catch (error) {
       if (error instanceof InvalidOptions) throw error;
       throw new InvalidInput(
@@ -87,18 +93,16 @@ export class BackupRows implements RowSource {
     return found;
   }
 
-  async *#itemsOf({ header, content }: VerifiedBackup): AsyncGenerator<Uint8Array> {
-    const reader = new ChunkReader(content());
-    await readSnapshotHead(reader, header.size);
-    const magic = await reader.take(4);
-    if (magic === null || !isOfItems(magic))
-      throw new Error('the snapshot was not written by a state machine from defineStateMachine');
-    yield magic;
-    let bytes = 0;
-    for await (const chunk of reader.rest()) {
-      bytes += chunk.length;
-      this.#options.output.progress(() => `read ${formatBytes(bytes)} of ${formatBytes(header.size)}`);
-      yield chunk;
+  #withProgress(backup: VerifiedBackup): VerifiedBackup {
+    const { output } = this.#options;
+    async function* content(): AsyncGenerator<Uint8Array> {
+      let bytes = 0;
+      for await (const chunk of backup.content()) {
+        bytes += chunk.length;
+        output.progress(() => `read ${formatBytes(bytes)} of ${formatBytes(backup.header.size)}`);
+        yield chunk;
+      }
     }
+    return { ...backup, content };
   }
 }

@@ -20,6 +20,7 @@ import type {
   TaskBatch,
   TaskSurvey,
 } from '../../../src/definition/protocol/admin.ts';
+import type { Undo, UndoneRow } from '../../../src/definition/protocol/undo.ts';
 import { bufferOf } from '../../../src/platform/bytes/buffer-of.ts';
 import { groupCallerFor } from '../cluster/admin-command.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
@@ -92,6 +93,12 @@ export class ClusterRows implements RowSource {
     return this.#batch(request);
   }
 
+  undo(request: Undo, rows: Uint8Array): Promise<readonly UndoneRow[]> {
+    return request.action === 'undo'
+      ? resultOf(this.#call(CORRECT, request, rows))
+      : lastOf(this.#call(PREVIEW, request, rows));
+  }
+
   close(): void {
     this.#caller.close();
   }
@@ -107,7 +114,7 @@ export class ClusterRows implements RowSource {
 
   async *#call(
     plan: CallPlan,
-    request: ReadRequest | Import | TaskBatch | Pause,
+    request: ReadRequest | Undo | Import | TaskBatch | Pause,
     data?: Uint8Array,
     onRepeated?: () => void,
   ): AsyncGenerator<unknown> {

@@ -5,6 +5,7 @@ import {
   networkOptions,
   standaloneHelp,
 } from '../cluster/connection.ts';
+import { atParameter } from '../past/commands.ts';
 
 export const rows = {
   name: 'rows',
@@ -17,7 +18,8 @@ export const rows = {
     '[words...]': 'a table and a key, or put, delete or import with their arguments',
     '--prefix <key>': 'print the rows whose keys begin with these whole parts',
     '--index <name>': 'order the rows by this index, and look up the key or prefix in it',
-    '--backup <file>': 'read this backup instead of a running cluster',
+    '--backup <path>': 'read this backup or archive instead of a running cluster',
+    ...atParameter,
     '--file <path>': 'for put, read the row from this file, or with - from standard input',
     '--confirm <phrase>': 'make the correction for which this phrase was printed',
     '--dry-run': 'for import, compare the whole file with the table, and write nothing',
@@ -43,6 +45,7 @@ rows each index would leave out.
 
   kontiki rows
   kontiki rows users --backup monday.backup > users.jsonl
+  kontiki rows users 42 --backup /backups/shop --at 10m
   kontiki rows users --index byEmail ada@example.org
   kontiki rows import users users.jsonl --dry-run
   kontiki rows import users users.jsonl

@@ -1,10 +1,5 @@
 import { InvalidOptions } from '../../../src/common/errors.ts';
-import type {
-  IndexSelection,
-  KeyParts,
-  Selection,
-  TableSummary,
-} from '../../../src/definition/protocol/admin.ts';
+import type { IndexSelection, KeyParts, Selection } from '../../../src/definition/protocol/admin.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import { table } from '../../../src/tooling/table.ts';
 import type { CliEnvironment } from '../../environment.ts';
@@ -70,7 +65,7 @@ export function noSuchRow(table: string, key: KeyParts, hint = ''): CommandFaile
   return new CommandFailed('KONTIKI_COMMAND_FAILED', message, { reason: 'not-found' });
 }
 
-function quotingHint([first, ...others]: KeyParts): string {
+export function quotingHint([first, ...others]: KeyParts): string {
   return typeof first === 'number' && others.length === 0 ? ` If it is text, write '"${first}"'.` : '';
 }
 
@@ -90,10 +85,10 @@ class RowPrinter implements RowSink {
     this.#isWhole = isWhole;
   }
 
-  begin({ kind, rows }: Pick<TableSummary, 'kind' | 'rows'>): void {
+  begin({ kind, rows }: Parameters<RowSink['begin']>[0]): void {
     const { env, output } = this.#printing;
     this.#isTable = kind === 'table' && env.isOutputTerminal && !output.isJson;
-    this.#total = this.#isWhole ? ` of ${formatCount(rows)}` : '';
+    this.#total = this.#isWhole && rows !== undefined ? ` of ${formatCount(rows)}` : '';
   }
 
   add(key: string, row: unknown): Promise<void> | undefined {

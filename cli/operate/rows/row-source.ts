@@ -8,7 +8,8 @@ export interface RowSource {
 }
 
 export interface RowSink {
-  begin(table: Pick<TableSummary, 'kind' | 'rows'>): void;
+  /** A moment of an archive does not know the number of rows in advance. */
+  begin(table: { readonly kind: TableSummary['kind']; readonly rows?: number | undefined }): void;
   /** If this returns a promise, the next row waits for it. */
   add(sortKey: string, row: unknown): Promise<void> | undefined;
 }

@@ -6,6 +6,7 @@ import { type ClusterContext, clusterCommand, reportFailure } from '../cluster/c
 import { InvalidInput } from '../cluster/failures.ts';
 import { Output } from '../cluster/output.ts';
 import { pipedText, STANDARD_INPUT } from '../cluster/piped-input.ts';
+import { AT_NEEDS_ARCHIVE, asInput, openBackupOrMoment } from '../past/open-backup.ts';
 import { BackupRows } from './backup-rows.ts';
 import { ClusterRows } from './cluster-rows.ts';
 import type { rows } from './commands.ts';
@@ -35,6 +36,7 @@ async function run(
   own: Pick<ClusterContext, 'output' | 'signal'>,
 ): Promise<ExitCode> {
   const [first, second, third] = args.words;
+  if (args.at !== undefined && args.backup === undefined) throw new InvalidInput(AT_NEEDS_ARCHIVE);
   // With fewer words, `import` is the name of a table, and the second word is a key.
   if (first === 'import' && second !== undefined && third !== undefined) {
     checkImport(args);
@@ -60,7 +62,11 @@ async function run(
     });
   if (args.key !== undefined && args.cert === undefined)
     throw new InvalidInput("--key names the private key for TLS. Write a row's key after its table");
-  const backup = new BackupRows({ ...own, path: args.backup, group: args.group, clusterId: args.clusterId });
+  const { backup: path, group, clusterId } = args;
+  const { source } = await openBackupOrMoment(path, args, own).catch((error) =>
+    Promise.reject(asInput(error)),
+  );
+  const backup = new BackupRows({ ...own, source, path, group, clusterId });
   await printRows(backup, selection, { ...own, env });
   return exitCode.ok;
 }

@@ -1,5 +1,6 @@
 import type { CommandDefinition } from '../../command.ts';
 import { connectionHelp, connectionParameters, networkOptions } from '../cluster/connection.ts';
+import { atParameter } from '../past/commands.ts';
 
 const driver = {
   '--driver <module>': {
@@ -80,10 +81,11 @@ Exit codes (nothing is created unless the code is 0):
 export const sqlExport = {
   name: 'sql-export',
   description: 'Write the database of a cluster or a backup as a plain SQLite file.',
-  usage: '<file> [--backup <file>] [options]',
+  usage: '<file> [--backup <path> [--at <date>]] [options]',
   parameters: {
     '<file>': 'the SQLite file to create; must not exist yet',
-    '--backup <file>': 'read this backup instead of a running cluster',
+    '--backup <path>': 'read this backup or archive instead of a running cluster',
+    ...atParameter,
     ...driver,
     ...connectionParameters,
   },
@@ -91,9 +93,12 @@ export const sqlExport = {
   help: `
 The file has none of Kontiki's tables. Without --backup, the command takes a
 backup through the admin API, and keeps it beside the file until it is done.
+For a moment of an archive, it replays the SQL after the last backup itself, so
+--driver must have the members' functions.
 
   kontiki sql-export shop.sqlite --endpoints n1=10.0.0.1:7001
   kontiki sql-export shop.sqlite --backup monday.backup
+  kontiki sql-export shop.sqlite --backup /backups/shop --at 2027-01-10T14:02Z
 ${connectionHelp}
 
 Exit codes (nothing is created unless the code is 0):

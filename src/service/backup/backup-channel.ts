@@ -8,6 +8,9 @@ export { BACKUP_CHANNEL } from '../../transport/channels/member-channel.ts';
 
 type Request = { readonly operation: string; readonly group: string };
 
+/** An archive is a backup that follows the log. */
+const BACKUP_OPERATIONS = ['backup', 'markLog', 'readLog'];
+
 interface BackupPolicy {
   readonly allowsMachine: boolean;
   statusOf(group: string): NodeStatus | undefined;
@@ -25,7 +28,7 @@ export function acceptBackups(acceptAdmin: AcceptClient, policy: BackupPolicy): 
     return status === undefined ? [] : members(status.configuration).map(({ id }) => id);
   };
   const accept = restricted(acceptAdmin, (request) =>
-    ['status', 'backup'].includes(request.operation) ? null : whyRefused(request, policy),
+    ['status', ...BACKUP_OPERATIONS].includes(request.operation) ? null : whyRefused(request, policy),
   );
   return Object.assign(
     restricted(acceptAdmin, (request) => whyRefused(request, policy)),
@@ -56,7 +59,7 @@ function whyRefused({ operation, group }: Request, { allowsMachine, statusOf }: 
   if (operation === 'hosts.list') return null;
   // Without a leader, only the statuses show which member has the last copy.
   if (operation === 'status' && statusOf(group)?.leader === null) return null;
-  if (operation !== 'backup') return `${operation} needs an admin certificate`;
+  if (!BACKUP_OPERATIONS.includes(operation)) return `${operation} needs an admin certificate`;
   if (group === 'default' || group === 'sql' || allowsMachine) return null;
   return "a backup reveals the whole state of the service's own state machine. To allow that to every client, add `export const allowClientBackups = true` to the members' module";
 }

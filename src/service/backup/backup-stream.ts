@@ -23,11 +23,7 @@ export async function* streamServiceBackup(
   { takenAt, groups: unordered }: ServiceBackupHeader,
   backupOf: (group: GroupId) => AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
-  const coordination = unordered.filter(({ group }) => group === DEFAULT_GROUP);
-  const others = unordered
-    .filter(({ group }) => group !== DEFAULT_GROUP)
-    .sort((a, b) => (a.group < b.group ? -1 : 1));
-  const groups = [...coordination, ...others];
+  const groups = inBackupOrder(unordered);
   yield encodeServiceBackupHead({ takenAt: Math.floor(takenAt), groups });
   for (const { group, clusterId } of groups) {
     let isFirst = true;
@@ -40,6 +36,13 @@ export async function* streamServiceBackup(
       yield chunk;
     }
   }
+}
+
+export function inBackupOrder<Listed extends { readonly group: GroupId }>(
+  groups: readonly Listed[],
+): Listed[] {
+  const rank = ({ group }: Listed): string => (group === DEFAULT_GROUP ? '' : group);
+  return groups.toSorted((a, b) => (rank(a) < rank(b) ? -1 : 1));
 }
 
 /** The first chunk of a group's backup is its head. */

@@ -138,7 +138,7 @@ export class InstanceBackups {
   }
 }
 
-function backupServers(settings: AdminSettings): AdminServers {
+export function backupServers(settings: AdminSettings): AdminServers {
   const dial: Dial = (to, request, owner) => settings.dial(to, { ...request, group: BACKUP_CHANNEL }, owner);
   return new AdminServers({ ...settings, dial });
 }

@@ -9,8 +9,9 @@ import type { StoragePlatform } from '../../storage/disk/storage-platform.ts';
 import { RecoveryRefused } from '../../storage/errors.ts';
 import { TIME_FORMAT } from '../../storage/library-format.ts';
 import { memoryStorage } from '../../storage/memory.ts';
-import { configurationOf, type InitialState, writeInitialState } from '../../storage/offline/new-cluster.ts';
+import type { InitialState } from '../../storage/offline/new-cluster.ts';
 import { memoryNetwork } from '../../transport/memory.ts';
+import { REPLAY_ID, writeForReplay } from './replay-log.ts';
 
 /** The state of coordination after the last entry of a restored or recovered log. */
 export interface Replayed {
@@ -26,12 +27,9 @@ export interface Replayed {
   readonly isTimed: boolean;
 }
 
-const ID = 'replay';
-const CLUSTER_ID = '0'.repeat(16);
-
 /**
  * Applies the snapshot and the entries to a replica in memory. Only that gives the exact counters, because an entry may be
- * a retry, may be refused, or may end a lease. The other voter does not exist, so the replica never leads or appends.
+ * a retry, may be refused, or may end a lease.
  *
  * @throws RecoveryRefused (`unreadable`) if the data is not that of `kontiki/coordination`.
  */
@@ -42,17 +40,9 @@ export async function replayCoordination(
 ): Promise<Replayed> {
   const platform = { clock, random };
   const storage = memoryStorage({ random });
-  const instance = await storage.open({ id: ID });
-  const voters = [ID, 'absent'].map((id) => ({
-    id,
-    address: id,
-    incarnation: instance.identity.incarnation,
-  }));
-  await instance.adoptCluster(CLUSTER_ID);
-  const bootstrap = { clusterId: CLUSTER_ID, configuration: configurationOf(voters, state.snapshot) };
-  const last = await writeInitialState(instance, state, bootstrap).finally(() => instance.close());
+  const last = await writeForReplay(await storage.open({ id: REPLAY_ID }), state);
   const stateMachine = new CoordinationMachine({ platform, historyRevisions: 1 });
-  const transport = memoryNetwork().transport(ID);
+  const transport = memoryNetwork().transport(REPLAY_ID);
   const refuse = (cause: unknown): never => {
     signal?.throwIfAborted();
     throw new RecoveryRefused(
@@ -62,7 +52,7 @@ export async function replayCoordination(
     );
   };
   await using node = await RaftNode.open({
-    id: ID,
+    id: REPLAY_ID,
     group: state.group,
     storage,
     transport,

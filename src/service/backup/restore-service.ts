@@ -1,7 +1,7 @@
 import type { BackupHeader } from '../../storage/backup-format.ts';
 import { RecoveryRefused } from '../../storage/errors.ts';
 import { DEFAULT_GROUP } from '../../storage/log-records.ts';
-import { type VerifiedFile, withBackupGroups } from '../../storage/offline/backup-file.ts';
+import { type BackupSource, type VerifiedFile, withBackupGroups } from '../../storage/offline/backup-file.ts';
 import { refuseBadMembers } from '../../storage/offline/new-members.ts';
 import { type RestoreOptions, refuseBadShards, restoredState } from '../../storage/offline/restore-backup.ts';
 import { buildStaged } from '../../storage/offline/staging.ts';
@@ -27,22 +27,30 @@ export interface RestoredService extends NewService {
  *
  * @throws RecoveryRefused, the signal's reason, or a disk error. Nothing is left behind.
  */
-export async function restoreService(options: ServiceRestoreOptions): Promise<RestoredService> {
+export function restoreService(options: ServiceRestoreOptions): Promise<RestoredService> {
+  const { backups, platform, signal } = options;
+  const sourceOf =
+    (path: string): BackupSource =>
+    (use) =>
+      withBackupGroups(platform.disk, path, signal, use);
+  return restoreSources(backups.map(sourceOf), options);
+}
+
+/** Like `restoreService`, for a caller that opens the backups itself. */
+export async function restoreSources(
+  sources: readonly BackupSource[],
+  options: Omit<ServiceRestoreOptions, 'backups'>,
+): Promise<RestoredService> {
   refuseBadMembers(options.members);
   refuseBadShards(options.shards ?? 1);
-  const openNext = (files: readonly VerifiedFile[]): Promise<RestoredService> => {
-    const path = options.backups[files.length];
-    if (path === undefined) return restoreFiles(files, options);
-    return withBackupGroups(options.platform.disk, path, options.signal, (file) =>
-      openNext([...files, file]),
-    );
-  };
+  const openNext = (files: readonly VerifiedFile[]): Promise<RestoredService> =>
+    sources[files.length]?.((file) => openNext([...files, file])) ?? restoreFiles(files, options);
   return openNext([]);
 }
 
 async function restoreFiles(
   files: readonly VerifiedFile[],
-  options: ServiceRestoreOptions,
+  options: Omit<ServiceRestoreOptions, 'backups'>,
 ): Promise<RestoredService> {
   const { out, members, backend = 'files', shards = 1, platform, signal } = options;
   const backups = files.flatMap(({ groups }) => groups);

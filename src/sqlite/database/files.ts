@@ -10,7 +10,12 @@ import { messageOf } from '../../platform/thrown-value.ts';
 import { nodeStoragePlatform } from '../../storage/disk/storage-platform.ts';
 import { RecoveryRefused } from '../../storage/errors.ts';
 import { TABLES_FORMAT } from '../../storage/library-format.ts';
-import { openBackup, withBackupGroups } from '../../storage/offline/backup-file.ts';
+import {
+  openBackup,
+  type VerifiedBackup,
+  type VerifiedFile,
+  withBackupGroups,
+} from '../../storage/offline/backup-file.ts';
 import { removeFolder } from '../../storage/offline/folder-tree.ts';
 import { type NewCluster, writeNewCluster } from '../../storage/offline/new-cluster.ts';
 import { type NewMember, refuseBadMembers } from '../../storage/offline/new-members.ts';
@@ -158,12 +163,29 @@ export async function importWith(
  * @throws RecoveryRefused if `out` exists, or the backup is damaged or of another state machine.
  */
 export function exportDatabase(options: ExportOptions): Promise<void> {
-  return exportWith(options, () => {});
+  const { backup, signal } = options;
+  const source: DatabaseSource = (_scratch, use) =>
+    withBackupGroups(nodeStoragePlatform().disk, backup, signal, (file) => use(databaseIn(file, backup)));
+  return exportWith(options, source, () => {});
 }
 
-/** Like `exportDatabase`, for a caller that can show warnings. */
+/** Passes the backup of a database to `use`. It may keep files in the folder `scratch`. */
+export type DatabaseSource = (
+  scratch: string,
+  use: (database: VerifiedBackup) => Promise<void>,
+) => Promise<void>;
+
+/** @throws RecoveryRefused */
+export function databaseIn({ service, groups }: VerifiedFile, path: string): VerifiedBackup {
+  const found = groups.find(({ header }) => service === null || header.group === 'sql');
+  if (found !== undefined) return found;
+  throw new RecoveryRefused('unreadable', `${path} is the backup of a service without SQL`);
+}
+
+/** Like `exportDatabase`, for a caller that opens `backup` itself, and can show warnings. */
 export async function exportWith(
-  { backup, out, driver, signal }: ExportOptions,
+  { backup, out, driver }: ExportOptions,
+  source: DatabaseSource,
   warn: (message: string) => void,
 ): Promise<void> {
   const [connect, { disk, random }] = [loadDriver(driver ?? DEFAULT_DRIVER), nodeStoragePlatform()];
@@ -186,10 +208,7 @@ export async function exportWith(
           `${out}${suffix} belongs to an earlier database: remove it, or choose another name`,
         );
     await disk.makeDirectory(scratch);
-    await withBackupGroups(disk, backup, signal, async ({ service, groups }) => {
-      const found = groups.find(({ header }) => service === null || header.group === 'sql');
-      if (found === undefined)
-        throw new RecoveryRefused('unreadable', `${backup} is the backup of a service without SQL`);
+    await source(scratch, async (found) => {
       await unpackDatabase(found, disk, path).catch((cause: unknown) => {
         throw new RecoveryRefused('unreadable', `${backup} cannot be exported: ${messageOf(cause)}`, {
           cause,

@@ -3,6 +3,7 @@ import { sha256 } from '../../platform/bytes/digest.ts';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { sizes } from '../../platform/sizes.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
+import type { Entry, Position } from '../../raft/log/entry.ts';
 import {
   BACKUP_PREFIX_BYTES,
   BACKUP_TRAILER_BYTES,
@@ -22,6 +23,8 @@ export interface VerifiedBackup {
   readonly header: BackupHeader;
   /** Streams the snapshot content, reading the file again on each call. */
   content(): AsyncGenerator<Uint8Array>;
+  /** The committed entries that follow the snapshot up to a moment of an archive. Absent for a plain backup. */
+  readonly later?: { readonly last: Position; batches(): AsyncGenerator<readonly Entry[]> };
 }
 
 export interface VerifiedFile {
@@ -29,6 +32,9 @@ export interface VerifiedFile {
   readonly service: ServiceBackupHeader | null;
   readonly groups: readonly VerifiedBackup[];
 }
+
+/** Passes a verified backup, or a moment of an archive, to `use`. It can be read until that settles. */
+export type BackupSource = <T>(use: (backup: VerifiedFile) => Promise<T>) => Promise<T>;
 
 /** The place of one group's backup in a file. Its head is at `start`, and its trailer at `end`. */
 export interface BackupPart {
@@ -78,13 +84,15 @@ export function withBackup<T>(
   signal: AbortSignal | undefined,
   use: (backup: VerifiedBackup) => Promise<T>,
 ): Promise<T> {
-  return withBackupGroups(disk, path, signal, ({ service, groups: [only] }) => {
-    if (service === null && only !== undefined) return use(only);
-    throw new RecoveryRefused(
-      'several-groups',
-      `${path} is the backup of a whole service: pass it to \`kontiki restore\``,
-    );
-  });
+  return withBackupGroups(disk, path, signal, (file) => use(onlyGroupOf(file, path)));
+}
+
+export function onlyGroupOf({ service, groups: [only] }: VerifiedFile, path: string): VerifiedBackup {
+  if (service === null && only !== undefined) return only;
+  throw new RecoveryRefused(
+    'several-groups',
+    `${path} is the backup of a whole service: pass it to \`kontiki restore\``,
+  );
 }
 
 /** @throws RecoveryRefused: `unreadable`. */

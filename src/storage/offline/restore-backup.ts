@@ -1,7 +1,7 @@
 import type { BackupHeader } from '../backup-format.ts';
 import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused } from '../errors.ts';
-import { type VerifiedBackup, withBackup } from './backup-file.ts';
+import { type BackupSource, onlyGroupOf, type VerifiedBackup, withBackupGroups } from './backup-file.ts';
 import {
   type FormerLockOptions,
   type InitialState,
@@ -41,27 +41,37 @@ export interface RestoredCluster extends NewCluster {
 }
 
 /** Carries out `restoreBackup`. It leaves the options for locks to `prepare`, which by default changes nothing. */
-export async function restorePrepared(
+export function restorePrepared(
   options: RestoreOptions,
   prepare: PrepareState = async (state) => state,
+): Promise<RestoredCluster> {
+  const { disk } = options.platform ?? nodeStoragePlatform();
+  return restoreSource(
+    (use) => withBackupGroups(disk, options.backup, options.signal, use),
+    options,
+    prepare,
+  );
+}
+
+/** Like `restorePrepared`, for a caller that opens `backup` itself. */
+export async function restoreSource(
+  source: BackupSource,
+  options: RestoreOptions,
+  prepare: PrepareState,
 ): Promise<RestoredCluster> {
   const { backup: path, out, members, backend = 'files', shards = 1, signal } = options;
   const platform = options.platform ?? nodeStoragePlatform();
   refuseBadMembers(members);
   refuseBadShards(shards);
-  return withBackup(platform.disk, path, signal, (backup) =>
-    buildStaged(platform.disk, out, async ({ result: folder }) => {
-      const cluster = await writeNewCluster(await prepare(restoredState(backup)), {
-        folder,
-        members,
-        backend,
-        shards,
-        platform,
-      });
+  return source((file) => {
+    const backup = onlyGroupOf(file, path);
+    return buildStaged(platform.disk, out, async ({ result: folder }) => {
+      const layout = { folder, members, backend, shards, platform };
+      const cluster = await writeNewCluster(await prepare(restoredState(backup)), layout);
       signal?.throwIfAborted();
       return { value: { ...cluster, backup: backup.header }, publish: true };
-    }),
-  );
+    });
+  });
 }
 
 export function refuseBadShards(shards: number): void {
@@ -72,7 +82,8 @@ export function refuseBadShards(shards: number): void {
 export function restoredState(backup: VerifiedBackup): InitialState {
   const { group, index, term, size, digest } = backup.header;
   const snapshot = { meta: { index, term, size, digest }, chunks: () => backup.content() };
-  return { group, term: term + 1, snapshot, entries: noEntries };
+  const { last = { term }, batches = noEntries } = backup.later ?? {};
+  return { group, term: last.term + 1, snapshot, entries: batches };
 }
 
 async function* noEntries(): AsyncGenerator<never> {}

@@ -122,7 +122,7 @@ export const serviceMutants: readonly Mutant[] = [
     source: 'docs/reference/recovery.md: the backup of a service',
     testOnly: true,
     file: 'src/service/backup/backup-stream.js',
-    edits: [{ find: '[...coordination, ...others]', plant: '[...others, ...coordination]' }],
+    edits: [{ find: 'inBackupOrder(unordered)', plant: 'inBackupOrder(unordered).reverse()' }],
   },
   {
     name: 'restore-sets-no-token-floor',

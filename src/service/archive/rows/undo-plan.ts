@@ -1,0 +1,114 @@
+import { InvalidOptions } from '../../../common/errors.ts';
+import { UNDO } from '../../../definition/protocol/undo.ts';
+import { isEvent, parseEntryName } from '../../../definition/protocol/writes-entry.ts';
+import { partsOf } from '../../../definition/replica/admin/selection.ts';
+import { DATES_TABLE } from '../../../definition/replica/writes/dated-timers.ts';
+import type { Encoded } from '../../../definition/tables/row-writer.ts';
+import type { ClusterId } from '../../../raft/identity.ts';
+import type { Index } from '../../../raft/log/entry.ts';
+import type { Series } from '../catalogue.ts';
+import { type DatedEffect, type DefinitionPast, effectsIn, positionOf } from './effects.ts';
+import { FollowedRows, type RowChange } from './followed-rows.ts';
+import { isInternal, type RowWrite } from './row-replay.ts';
+
+export interface PlannedRow extends RowChange {
+  /** The last entry that has written the row since, or null if the archive has none. */
+  laterIndex: Index | null;
+}
+
+/** What one entry has done, as far as the archive knows. */
+export interface UndoPlan extends ReturnType<typeof parseEntryName> {
+  readonly index: Index;
+  readonly date: number;
+  /** The cluster of the definition's group. */
+  readonly clusterId: ClusterId;
+  /** The rows of each table, by their sort keys. */
+  readonly tables: ReadonlyMap<string, ReadonlyMap<string, PlannedRow>>;
+  /** The names of the timers that it has set or cancelled, and the stream of each of its events. */
+  readonly timers: readonly string[];
+  readonly events: readonly string[];
+}
+
+/** Reads the archive twice: up to the entry to learn its keys, and then to the end for the rows of those keys. @throws InvalidOptions */
+export async function planUndo(whole: DefinitionPast, index: Index): Promise<UndoPlan> {
+  const groupIn = ({ base }: Series): Series['base']['groups'][number] | undefined =>
+    base.groups[positionOf(base, whole.group)];
+  const precedes = (series: Series): boolean => (groupIn(series)?.index ?? index) < index;
+  // Two series can have an entry, and the earlier one has its exact date. Only a damaged or unfinished one makes a third matter.
+  const candidates = whole.series.filter(precedes).slice(-2).reverse();
+  for (const series of candidates) {
+    const effect = await findEffect({ ...whole, series: [series] }, index);
+    if (effect === 'missing') continue;
+    if (effect === null)
+      throw new InvalidOptions([`entry ${index} has run no handler, and so has changed no row`]);
+    const past = { ...whole, series: whole.series.slice(whole.series.indexOf(series)) };
+    return {
+      ...parseEntryName(effect.name),
+      index,
+      date: effect.date,
+      clusterId: groupIn(series)?.clusterId ?? '',
+      tables: await rowsOf(past, effect),
+      timers: timersOf(effect),
+      events: effect.changes.filter(isEvent).map(([stream]) => stream),
+    };
+  }
+  const why = candidates.length === 0 ? 'precedes its first backup' : 'is not recorded yet, or lies in a gap';
+  throw new InvalidOptions([
+    `the archive lacks entry ${index}, which ${why}. \`kontiki history\` lists the entries`,
+  ]);
+}
+
+async function findEffect(past: DefinitionPast, index: Index): Promise<DatedEffect | null | 'missing'> {
+  const [series] = past.series as [Series];
+  const last = (await past.catalogue.survey(series)).spans.at(-1)?.last.ends[
+    positionOf(series.base, past.group)
+  ];
+  if ((last?.index ?? 0) < index) return 'missing';
+  for await (const found of effectsIn(past)) {
+    const effect = 'why' in found ? undefined : found.find((one) => one.index >= index);
+    if (effect !== undefined) return effect.index === index ? effect : null;
+  }
+  return null;
+}
+
+async function rowsOf(past: DefinitionPast, mistake: DatedEffect): Promise<UndoPlan['tables']> {
+  const keys = new Map<string, Set<string>>();
+  for (const { table, key } of mistake.writes)
+    if (!isInternal(table)) keys.getOrInsertComputed(table, () => new Set()).add(key);
+  const followed = new FollowedRows((table, key) => [key, ''].some((one) => keys.get(table)?.has(one)));
+  const tables = new Map<string, Map<string, PlannedRow>>();
+  let isAfter = false;
+  const take = (effect: DatedEffect): void => {
+    if (isAfter) for (const write of effect.writes) markLater(tables.get(write.table), write, effect);
+    else if (effect.index < mistake.index) followed.apply(effect.writes);
+    else {
+      isAfter = true;
+      for (const change of followed.apply(effect.writes))
+        tables
+          .getOrInsertComputed(change.table, () => new Map())
+          .set(change.key, { ...change, laterIndex: null });
+    }
+  };
+  // The leader's comparison covers the entries in a later gap.
+  for await (const found of effectsIn(past, async (backup) => (isAfter ? undefined : followed.load(backup))))
+    if (!('why' in found)) found.forEach(take);
+  return tables;
+}
+
+/** An undo of a later entry makes a row the mistaken entry's again, so that several mistakes can be undone from the last one back. */
+function markLater(
+  rows: Map<string, PlannedRow> | undefined,
+  write: RowWrite,
+  { index, name }: DatedEffect,
+): void {
+  const written = write.key === '' ? rows?.values() : [rows?.get(write.key) ?? []].flat();
+  const row: Encoded | undefined = write.row || undefined;
+  for (const planned of written ?? [])
+    planned.laterIndex = parseEntryName(name).handler === UNDO && row === planned.after ? null : index;
+}
+
+function timersOf({ changes, writes }: DatedEffect): string[] {
+  const dated = writes.flatMap(({ table, key }) => (table === DATES_TABLE ? partsOf(key).map(String) : []));
+  const names = [...changes.flatMap((change) => (isEvent(change) ? [] : change[0])), ...dated];
+  return [...new Set(names.filter((name) => !name.startsWith('#')))];
+}
