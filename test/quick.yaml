@@ -286,6 +286,7 @@ lab:
     - test/lab/checkers/premises.test.ts
     - test/lab/checkers/raft
     - test/lab/faults
+    - test/lab/history
     - test/lab/sandbox
     - test/lab/scenario/json-schema.test.ts
     - test/lab/scenario/shipped-scenarios.test.ts
