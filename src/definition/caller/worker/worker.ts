@@ -214,7 +214,10 @@ export class QueueWorker {
         if (attempt.lease === lease) attempt.interrupt('lost', reason);
       this.#wake();
     });
-    for (let round = 1; await this.#awaitRound(lease); round += 1) await this.#runRound(lease, round);
+    let round = 1;
+    // The attempts of the former lease may take all places. Only a round shows that to an operator.
+    if (this.#free === 0 && !this.#isClosing) await this.#runRound(lease, round++);
+    while (await this.#awaitRound(lease)) await this.#runRound(lease, round++);
   }
 
   /** Resolves with false if the lease is of no further use. */

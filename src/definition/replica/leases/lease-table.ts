@@ -29,6 +29,8 @@ export interface LeaseRow {
   readonly worker?: WorkerLabel | undefined;
   /** The number of that worker's latest round. */
   readonly round?: number;
+  /** The round that has left that worker without a free place, and its date. A leader of 0.13.0 keeps those of an earlier round. */
+  readonly full?: readonly [round: number, dateMs: number] | undefined;
   /** The id of the latest suspect task that the worker has claimed (declaration/lanes.ts). */
   readonly suspect?: string | undefined;
   /** True if the code that granted the lease has `leaseEnded`. */

@@ -190,7 +190,8 @@ export class QueueEntry {
       else rows.push(row);
       if (row !== null && next.lane === SUSPECT) [suspect, maySuspect] = [next.task.id, false];
     }
-    putLease({ ...lease, round, suspect });
+    const isFull = lease.worker !== undefined && rows.length === free;
+    putLease({ ...lease, round, suspect, full: isFull ? [round, this.#stamp.time] : undefined });
     return rows;
   }
 

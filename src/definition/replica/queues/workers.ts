@@ -45,7 +45,10 @@ export class Workers {
    * Only the application knows whether a long task will end. So a worker is hung once its silence does harm: it has no free place, and
    * has begun no task for `WORKER_HUNG_MS` although one is due. Without a due task, it has half of the queue's `timeoutMs`.
    */
-  #describe({ id, caller, worker }: LeaseRow, hasDueTask: (group: string | null) => boolean): WorkerSummary {
+  #describe(
+    { id, caller, worker, round, full }: LeaseRow,
+    hasDueTask: (group: string | null) => boolean,
+  ): WorkerSummary {
     const { store, stopped, settings } = this.#table;
     const [process = '', concurrency = null, group = null] = worker ?? [];
     const low = sortKey(['running', id]) as string;
@@ -56,8 +59,8 @@ export class Workers {
     const starts = [...ends.map((row) => startOf(glanceAtTask(row))), ...stops.map((one) => one.startedAt)];
     const known = starts.filter((dateMs) => dateMs !== undefined);
     const running = index.count(low, low + PREFIX_END);
-    const isFull = concurrency !== null && running + stops.length >= concurrency;
-    const silentMs = known.length === starts.length ? this.#dateMs - Math.max(...known) : 0;
+    // Only the worker knows its free places, because the functions of a lease that it has lost may still take some.
+    const silentMs = full !== undefined && full[0] === round ? this.#dateMs - full[1] : 0;
     return {
       lease: id,
       caller: caller ?? null,
@@ -67,8 +70,7 @@ export class Workers {
       running,
       stopping: stops.length,
       busySince: known.length === 0 ? null : Math.min(...known),
-      isHung:
-        isFull && silentMs >= WORKER_HUNG_MS && (hasDueTask(group) || silentMs >= settings.timeoutMs / 2),
+      isHung: silentMs >= WORKER_HUNG_MS && (hasDueTask(group) || silentMs >= settings.timeoutMs / 2),
     };
   }
 }

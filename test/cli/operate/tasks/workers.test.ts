@@ -41,6 +41,16 @@ it('workers are hung once all are full and silent while a task is due, and a sto
     );
   }));
 
+it('a worker whose places are taken by the functions of a lost lease is hung too', () =>
+  withDesk(async ({ api, cluster, kinds, startWorker, hang }) => {
+    for (const id of ['a', 'b']) await api.add([0, { id }]);
+    await startWorker(hang);
+    const [[, lease]] = (await api.tasks()).flatMap(({ claim }) => (claim ? [claim] : []));
+    await cluster.leader.propose([3, '#lease', ['revoke', [lease]]]);
+    await cluster.sleep(40_000);
+    expect(await kinds()).toEqual(['tasks-dead', 'tasks-hung']);
+  }));
+
 it('a full worker without a due task is hung after half of the timeout, and one with a free place never', () =>
   withDesk(
     async ({ api, cluster, inspector, startWorker, hang }) => {
