@@ -19,7 +19,7 @@ const SHOWN = { workers: 10, groups: 5 };
 const ERROR_WIDTH_MAX = 60;
 
 /** The advised commands need `--group` only if the user has needed it. */
-const ownGroup = ({ connection, service }: ClusterContext): string | undefined =>
+export const ownGroup = ({ connection, service }: ClusterContext): string | undefined =>
   service === null ? connection.group : undefined;
 
 /** `kontiki tasks`. */

@@ -7,11 +7,12 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { integerOption } from '../../option-values.ts';
 import { adminCommand } from '../cluster/admin-command.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
+import { withGroup } from '../cluster/diagnosis/diagnosis.ts';
 import { Inspector } from '../inspection/inspector.ts';
 import { endLeases } from './caller-leases.ts';
 import type { tasks } from './commands.ts';
 import { retryOrDelete } from './dead-task-command.ts';
-import { listTasks, showQueues, showTask } from './listing.ts';
+import { listTasks, ownGroup, showQueues, showTask } from './listing.ts';
 import { pause } from './pause.ts';
 import { stopTask } from './stop.ts';
 
@@ -73,7 +74,10 @@ async function run(admin: Admin, args: Arguments, limit: number, context: Cluste
   const { output } = context;
   const selection = { table: queue, group, id, error };
   const print = ({ lines, ...json }: { readonly lines: readonly string[] }): ExitCode => {
-    output.result(json, lines);
+    output.result(
+      json,
+      lines.map((line) => withGroup(line, ownGroup(context))),
+    );
     return exitCode.ok;
   };
   using inspector = new Inspector(context);
