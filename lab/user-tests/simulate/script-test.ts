@@ -8,6 +8,7 @@ import { KnownHosts } from '../programs/outside/known-hosts.ts';
 import type { RunPlan, Window } from '../programs/planning/plan.ts';
 import type { Survey } from '../programs/planning/planner.ts';
 import { isCombined, Rounds } from '../programs/planning/rounds.ts';
+import { guardThreads } from '../sandbox/application/thread-environment.ts';
 import { ownLineOf } from '../sandbox/call-site.ts';
 import { watchResources } from '../sandbox/computation.ts';
 import { withSandbox } from '../sandbox/sandbox.ts';
@@ -55,6 +56,9 @@ export class ScriptTest {
   readonly #load: LoadGaps;
   readonly #report: { seed: number; clusters: number; commands: number; faults: number };
   readonly #hosts = new KnownHosts();
+  readonly #ended = Promise.withResolvers<void>();
+  /** Resolves once the sandbox that the runs of a round share has been removed. */
+  #sandbox: Promise<void> | null = null;
   #last: ScriptRun | null = null;
   /** Null until a run has shown workers, at which `faults` lets faults aim. */
   #rounds: Rounds | null = null;
@@ -79,6 +83,15 @@ export class ScriptTest {
   }
 
   async run(): Promise<SimulateReport> {
+    try {
+      return await this.#search();
+    } finally {
+      this.#ended.resolve();
+      await this.#sandbox;
+    }
+  }
+
+  async #search(): Promise<SimulateReport> {
     const failed = await findFailure({
       draw: () => this.#cases(),
       run: (one) => this.#executeWithHosts(one),
@@ -256,7 +269,10 @@ export class ScriptTest {
       failoverFaultsOf(this.#options).length === 0 ? [] : drawFailoverTimes(survey.calls, startMs, seed);
     const rounds = new Rounds(seed, seed);
     rounds.learn(survey, workerFaultsOf(this.#options));
-    if (rounds.coverage !== null) this.#rounds = rounds;
+    if (rounds.coverage === null) return;
+    this.#rounds = rounds;
+    // Replacing the globals for each run would make V8 discard the code that it has optimized.
+    this.#sandbox ??= withSandbox([observeSources, watchResources, guardThreads], () => this.#ended.promise);
   }
 
   async #shrink(failed: ScriptRun): Promise<ScriptRun> {
