@@ -53,6 +53,15 @@ groups:
           summary: The data directory of replica {{ $labels.replica }} was deleted while it was running.
           description: Its process may hold the last copy. Keep it running, and run `kontiki status`.
 
+      - alert: KontikiArchiveBehind
+        expr: raft_archive_delay_seconds > 120 and raft_is_leader == 1
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: The archive of group {{ $labels.group }} has stopped, or is behind.
+          description: The latest writes could be neither restored nor undone. See the archive's log, and `kontiki status`.
+
       - alert: KontikiQuarantinedCopies
         expr: max without (group) (raft_quarantined_copies) > 0
         for: 10m

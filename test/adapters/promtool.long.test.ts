@@ -27,6 +27,12 @@ const cases: Case[] = [
     [1],
     [0],
   ],
+  [
+    'KontikiArchiveBehind',
+    { raft_archive_delay_seconds: '1 61 121 181 241 301 1', raft_is_leader: '1x6' },
+    [5],
+    [4, 6],
+  ],
   ['KontikiQuarantinedCopies', { raft_quarantined_copies: '2x12' }, [10], [9]],
   ['KontikiLogIncomplete', { raft_log_incomplete: '1x9' }, [5], [4]],
   ['KontikiSnapshotsFailing', { raft_snapshots_failing: '2 3x6 0' }, [6], [5, 8]],

@@ -1,9 +1,10 @@
 import type { Admin } from '../../../src/client/index.ts';
-import type { QueueStatus } from '../../../src/common/status/node-status.ts';
+import type { ArchiveStatus, QueueStatus } from '../../../src/common/status/node-status.ts';
 import { SERVICE_MEMBER } from '../../../src/raft/membership/configuration.ts';
 import type { ClusterContext } from './cluster-command.ts';
 import { clusterViewOf, type GroupView } from './cluster-view.ts';
 import type { ConnectionArguments } from './connection.ts';
+import { archiveNotesOf, archivesOf } from './diagnosis/archive-findings.ts';
 import { type ConnectedCaller, connectedCallers } from './diagnosis/caller-findings.ts';
 import { type Diagnosis, diagnose, type Finding, finding } from './diagnosis/diagnosis.ts';
 import { needsAttention, queuesOf } from './diagnosis/queue-findings.ts';
@@ -21,6 +22,7 @@ export interface StatusReport extends Diagnosis {
   readonly clusterId: string | null;
   readonly queues: readonly QueueStatus[];
   readonly callers: readonly ConnectedCaller[];
+  readonly archives: readonly ArchiveStatus[];
   /** The group that was asked comes first. Only a service has others. */
   readonly groups: readonly [GroupView, ...GroupView[]];
 }
@@ -70,14 +72,17 @@ export async function readStatus(
     );
   const [, ...others] = whole?.groups ?? [];
   const groups = [{ group: connection.group ?? 'default', ...view }, ...others] as const;
+  const archives = archivesOf(groups);
   const isNoted = diagnosis.health === 'healthy' && diagnosis.notes.some(needsAttention);
   return {
     ...diagnosis,
+    notes: [...archiveNotesOf(archives), ...diagnosis.notes],
     verdict: isNoted ? 'healthy, but tasks need attention' : diagnosis.health,
     isService: isService === true,
     clusterId: view.reference && (context.serviceId ?? view.reference.clusterId),
     queues: groups.flatMap(({ members }) => queuesOf(members)),
     callers: connectedCallers(view.members),
+    archives,
     groups,
   };
 }

@@ -29,6 +29,9 @@ const CALLERS_SHOWN_MAX = 10;
 export function formatStatus(report: StatusReport, isVerbose: boolean, nowMs: number): string[] {
   const { isService, verdict, problems, notes, queues, callers, clusterId } = report;
   const footer = [
+    ...report.archives.map(
+      ({ folder, behindMs }) => `The archive ${folder} is ${formatAge(behindMs)} behind.`,
+    ),
     ...formatCallers(callers, isVerbose, nowMs),
     ...(clusterId === null ? [] : [`Cluster id: ${clusterId}`]),
   ];

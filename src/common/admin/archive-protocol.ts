@@ -19,6 +19,8 @@ export interface ArchiveReport {
   readonly behindMs: number;
 }
 
+/** An archive that is further behind is reported. */
+export const ARCHIVE_DELAY_MAX_MS = 120_000;
 export const FOLDER_LENGTH_MAX = 200;
 
 export function isArchiveReport(value: unknown): value is ArchiveReport {

@@ -1,5 +1,6 @@
 /** The bad states of an instance that are worth a warning if they last. */
 
+import { ARCHIVE_DELAY_MAX_MS } from '../../common/admin/archive-protocol.ts';
 import { TASK_WAIT_MAX_MS } from '../../common/status/task-wait.ts';
 import type { Metrics } from '../../metrics/catalogue.ts';
 import type { CoordinatorMetrics } from '../../metrics/coordinator-metrics.ts';
@@ -58,6 +59,15 @@ export function* replicaConditions(group: string, metrics: Metrics | undefined):
     };
   // A follower that lags still has the tasks that are long done.
   if (metrics.raft_is_leader === 1) yield* queueConditions(metrics);
+  if (
+    group === 'default' &&
+    metrics.raft_is_leader === 1 &&
+    1000 * metrics.raft_archive_delay_seconds > ARCHIVE_DELAY_MAX_MS
+  )
+    yield {
+      text: `an archive is ${Math.round(metrics.raft_archive_delay_seconds)} s behind, or has stopped: see its log, and \`kontiki status\``,
+      ended: 'the archives are up to date, or this member no longer leads',
+    };
   for (const peer of silentPeers(metrics))
     yield {
       text: `member ${peer} does not answer the leader of group ${group}, so the cluster tolerates fewer failures: restart or replace it, unless \`kontiki status\` or its log says that it is still starting`,
