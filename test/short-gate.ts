@@ -23,6 +23,7 @@ export const shortGate: readonly string[] = [
   'test/examples/paused-leader.e2e.long.test.ts',
   'test/coordination/locks.long.test.ts',
   'test/service/backup/restore.long.test.ts',
+  'test/service/archive/',
   'test/service/sql-reads.long.test.ts',
   // These take only seconds, but would take `npm test` past its four minutes.
   'test/cli/operate/rows/importing.long.test.ts',
