@@ -7,8 +7,8 @@ RUN npm install --omit=dev --ignore-scripts
 COPY *.mjs ./
 COPY migrations migrations
 
-# A new Docker volume takes the owner of this directory.
-RUN mkdir /data && chown node:node /data
+# A new Docker volume takes the owner of its directory.
+RUN mkdir /data /archive && chown node:node /data /archive
 # This is the user `node`. Kubernetes needs the number to verify that it is not root.
 USER 1000:1000
 

@@ -14,8 +14,8 @@ COPY --from=build /srv/app/package.json ./
 COPY --from=build /srv/app/node_modules node_modules
 COPY --from=build /srv/app/dist dist
 
-# A new Docker volume takes the owner of this directory.
-RUN mkdir /data && chown node:node /data
+# A new Docker volume takes the owner of its directory.
+RUN mkdir /data /archive && chown node:node /data /archive
 # This is the user `node`. Kubernetes needs the number to verify that it is not root.
 USER 1000:1000
 

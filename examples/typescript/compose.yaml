@@ -52,7 +52,14 @@ services:
       KONTIKI_ROLE: client
     ports: ['127.0.0.1::8001'] # `docker compose ps` shows the port that Docker has chosen.
 
+  # The archive lets you undo a command, or return to any second: node_modules/kontiki/docs/guide/backup-and-recovery.md
+  archive:
+    <<: *instance
+    command: [kontiki, archive, /archive, --keep, 14d]
+    volumes: ['archive:/archive']
+
 volumes:
+  archive: {}
   n1: {}
   n2: {}
   n3: {}

@@ -171,3 +171,51 @@ spec:
             - {name: tmp, mountPath: /tmp}
       volumes:
         - {name: tmp, emptyDir: {}}
+---
+# The archive lets you undo a command, or return to any second: node_modules/kontiki/docs/guide/backup-and-recovery.md
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: archive
+spec:
+  replicas: 1
+  strategy: {type: Recreate} # Only one pod can mount the volume.
+  selector:
+    matchLabels: {role: archive}
+  template:
+    metadata:
+      labels: {role: archive}
+    spec:
+      shareProcessNamespace: true # This gives the pod an init process.
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        fsGroup: 1000 # This gives the image's user access to the volumes.
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      containers:
+        - name: archive
+          image: registry.example/app:1
+          command: [kontiki, archive, /archive, --keep, 14d]
+          envFrom:
+            - configMapRef: {name: app}
+            - secretRef: {name: app}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: archive, mountPath: /archive}
+            - {name: tmp, mountPath: /tmp}
+      volumes:
+        - {name: archive, persistentVolumeClaim: {claimName: archive}}
+        - {name: tmp, emptyDir: {}}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: archive
+spec:
+  accessModes: [ReadWriteOnce]
+  resources:
+    requests: {storage: 50Gi}

@@ -1,6 +1,6 @@
 // Runs the guide's commands for loading rows and for undoing a deletion, as they are printed, on the template's hotel.
 import { execFile, spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { transformSync } from 'rolldown/utils';
@@ -10,6 +10,7 @@ import { freePorts } from '../../lab/worlds/world/processes/free-ports.ts';
 import { Guide } from '../../tools/operations-campaign/guide.ts';
 import { DIST, started } from '../service/support.ts';
 import { temporaryFolder } from '../support/folders.ts';
+import { until } from '../support/waiting.ts';
 
 const guide = new Guide(['operations.md', 'backup-and-recovery.md']);
 const NPX = `npx() { shift; "${process.execPath}" "${join(DIST, 'cli/main.js')}" "$@"; }`;
@@ -177,27 +178,29 @@ describe.skipIf(process.platform === 'win32')("the guide's recipe", () => {
     expect([await desk.booking(1), (await desk.totals()).bookings]).toEqual([lost, 2]);
   });
 
-  it('brings back from the log a row that no backup has', async () => {
+  it('undoes a cancellation with the archive, and shows the rows before it', async () => {
     const { cwd, open, run } = await newProject();
-    const first = await open();
-    await bookThree(first.desk);
-    const lost = await first.desk.booking(3);
-    for (const id of [2, 3, 1]) await first.desk.cancel(id);
-    await first.desk.hold(stay('104'));
-    await first.service.close();
-    cpSync(join(cwd, 'data'), join(cwd, 'copy'), { recursive: true });
-    const { desk, endpoints } = await open();
+    const { service, desk, endpoints } = await open();
+    const folder = join(cwd, 'archive');
+    const archived = async (work) => {
+      const stopped = new AbortController();
+      const follows = () => service.log.filter((line) => line.startsWith('The archive follows')).length;
+      const before = follows();
+      const running = service.archive(folder, { signal: stopped.signal });
+      await until(() => follows() > before, { withinMs: 30_000 });
+      await work();
+      stopped.abort();
+      await running;
+    };
+    await archived(() => bookThree(desk));
+    const [lost, totals, date] = [await desk.booking(3), await desk.totals(), new Date().toISOString()];
+    await archived(() => desk.cancel(3));
 
-    const [, from, to] = /log from (\d+) to (\d+)/.exec(
-      await run('npx kontiki inspect copy --group machine'),
-    );
-    const entries = await run(`npx kontiki inspect copy --group machine --entries ${from}..${to}`);
-    const [, index] = /^(\d+) .*handler cancel\n(?: {2}.*\n)*? {2}delete bookings 3$/m.exec(entries);
-    for (const words of ['> entry.json', '--omit machine:57', 'scratch/local'])
-      await run(guide.block(words).replaceAll(/\b57\b/g, index));
-    expect(await run(guide.block('--backup before.backup'))).toBe('exit code 0\n');
-    await run(guide.block('< before.jsonl'));
-    expect(await run(guide.block('import bookings lost.jsonl'), endpoints)).toContain('Added 1 row');
-    expect([await desk.booking(3), (await desk.totals()).bookings]).toEqual([lost, 2]);
+    const block = (words) =>
+      guide.block(words).replace('/backups/shop', folder).replace('2027-01-10T14:02Z', date);
+    const [, index] = /^(\d+) .* cancel\n {4}deleted \{"/m.exec(await run(block('history bookings 3')));
+    expect(await run(block('rows bookings --backup /backups/shop'))).toContain('"room":"103"');
+    await run(block('undo 5731').replace('5731', index), endpoints);
+    expect([await desk.booking(3), await desk.totals()]).toEqual([lost, totals]);
   });
 });

@@ -115,3 +115,15 @@ it.each(['compose.yaml', 'kubernetes.yaml'])(
     expect(read(`../typescript/${file}`)).toBe(read(file).replace(/.*prometheus\.io.*\r?\n/g, ''));
   },
 );
+
+it('both files run an archive on a volume that the image lets its user write', () => {
+  const compose = parse(read('compose.yaml'), { merge: true });
+  const pod = objects.find(({ kind, metadata }) => kind === 'Deployment' && metadata.name === 'archive').spec
+    .template;
+  const command = ['kontiki', 'archive', '/archive', '--keep', '14d'];
+  expect(compose.services.archive).toMatchObject({ command, volumes: ['archive:/archive'] });
+  expect(pod.spec.containers[0]).toMatchObject({ command, volumeMounts: [{ mountPath: '/archive' }, {}] });
+  expect(read('Dockerfile')).toMatch(/chown node:node .*\/archive/);
+  // The Service `app` would otherwise send requests to it.
+  expect(pod.metadata.labels.app).toBeUndefined();
+});
