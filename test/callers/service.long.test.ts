@@ -119,6 +119,7 @@ it('a revocation in the file ends the connections of that caller, and an unreada
   await Promise.all([watch.next(), other.who()]);
   expect(await callers()).toEqual({
     connected: ['other', 'worker'],
+    expiries: [],
     revoked: ['gone'],
     revokedProblem: null,
   });
