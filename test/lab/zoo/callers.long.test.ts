@@ -15,7 +15,15 @@ const cases = [
   ['retry-through-another-caller-runs-again', 'grants-enforced', /of the user \w+ twice$/],
   ['record-answers-another-command', 'callers-separate', /with the hash of a claim$/],
   ['callers-share-a-watch', 'callers-separate', /for who\(/],
+  ['grant-covers-an-open-range', 'grants-enforced', /null.*, although/],
+  ['anyone-proclaims', 'grants-enforced', /"proclaim".* was answered/],
+  ['group-grant-covers-its-queue', 'grants-enforced', /"tasks\/".* was answered/],
+  ['callers-share-the-leases-of-a-definition', 'callers-separate', /of the lease|"touch"|"tasks\//],
+  ['monitor-takes-backups', 'grants-enforced', /^the admin call .* was answered/],
 ] as const;
+
+/** Many mutants fail the same run, which need pass only once without them. */
+const cleanRuns = new Map<number, ReturnType<typeof runScenario>>();
 
 it('every mutant has a case', () => {
   expect(cases.map(([name]) => name)).toEqual(callerMutants.map(({ name }) => name));
@@ -32,7 +40,7 @@ it.each(cases)(
       const options = { seed, tellsSteps: false, onMissedFault() {} };
       const { violation } = await mutated.runScenario(scenario, options);
       if (violation?.checker !== checker || !message.test(violation.message)) continue;
-      const clean = await runScenario(scenario, options);
+      const clean = await cleanRuns.getOrInsertComputed(run, () => runScenario(scenario, options));
       expect(clean.violation).toBeNull();
       expect(clean.checkers.map(({ name }) => name)).toEqual(
         expect.arrayContaining(['grants-enforced', 'callers-separate']),

@@ -65,4 +65,49 @@ export const callerMutants: readonly Mutant[] = [
     file: 'src/definition/replica/handlers/handlers.js',
     edits: [{ find: 'asksForVersion(call), caller, user]', plant: 'asksForVersion(call), user]' }],
   },
+  {
+    ...common,
+    name: 'grant-covers-an-open-range',
+    description: 'The grant of a prefix covers a range that begins in it and has no end.',
+    file: 'src/coordination/machine/callers/rights.js',
+    edits: [{ find: 'to?.startsWith(prefix) === true', plant: 'to?.startsWith(prefix) !== false' }],
+  },
+  {
+    ...common,
+    name: 'anyone-proclaims',
+    description: 'A caller can proclaim with the token of another caller.',
+    file: 'src/coordination/machine/callers/leases.js',
+    edits: [{ find: '[state.locks.leaseOfToken(command[2])]', plant: '[]' }],
+  },
+  {
+    ...common,
+    name: 'group-grant-covers-its-queue',
+    description: "The grant of a queue's groups allows a worker that takes all of its tasks.",
+    file: 'src/definition/replica/plugin/caller-rules.js',
+    edits: [
+      {
+        find: 'requireGrant(mayCall(address.queue), ',
+        plant: "requireGrant(mayCall(address.queue) || mayCall(address.queue + '/a'), ",
+      },
+    ],
+  },
+  {
+    ...common,
+    name: 'callers-share-the-leases-of-a-definition',
+    description: 'A named caller can renew, revoke and use the lease of another.',
+    file: 'src/definition/replica/leases/lease-table.js',
+    edits: [{ find: 'caller === undefined || caller === lease.caller', plant: 'true' }],
+  },
+  {
+    ...common,
+    name: 'monitor-takes-backups',
+    description: '`admin:status` allows the admin calls that need `admin:read`.',
+    file: 'src/node/admin/admin-service.js',
+    edits: [
+      {
+        find: 'hasAdminGrant(caller, needed)',
+        plant: "hasAdminGrant(caller, needed === 'read' ? 'status' : needed)",
+      },
+    ],
+  },
 ];
