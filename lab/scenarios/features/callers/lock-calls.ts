@@ -51,6 +51,7 @@ export class LockCalls {
       () => this.#propose(episode, ['transaction', [['lock', name, 1]], [], []], caller.mayLock(name)),
       () => this.#propose(episode, random.chance(500) ? ['configure', {}] : ['jump', 1], isAdmin),
       () => this.#read(episode, [pick(random, ['lock', 'leader'] as const), name], caller.mayObserve(name)),
+      () => this.#read(episode, ['owned', 'caller1'], isAdmin),
       () => this.#read(episode, ['locks', ...range], caller.mayObserveRange(range)),
       () =>
         random.chance(700)

@@ -194,6 +194,8 @@ export class JobInstances implements Driver {
         const request: RunRequest = { by, atMs: trueNowMs(), outcome: null };
         this.#manual?.requests.push(request);
         request.outcome = await jobs.run('job').catch(() => null);
+        if (request.outcome !== null)
+          request.statuses = await jobs.status({ consistency: 'linearizable' }).catch(() => undefined);
         if (isCalm && request.outcome !== null) this.#awaitsManualRun = false;
       });
     }

@@ -1,4 +1,4 @@
-import type { JobOutcome } from '../../../../src/coordination/index.ts';
+import type { JobOutcome, JobStatus } from '../../../../src/coordination/index.ts';
 import type { Checker, Finding } from '../../../worlds/checkers/checker.ts';
 import type { Attempt } from './job-occurrences.ts';
 
@@ -8,6 +8,8 @@ export interface RunRequest {
   readonly atMs: number;
   /** Null unless the call has resolved. */
   outcome: JobOutcome | null;
+  /** The result of `jobs.status` after that, unless it has failed. */
+  statuses?: readonly JobStatus[] | undefined;
 }
 
 /**
@@ -51,13 +53,14 @@ export class ManualRuns implements Checker {
       : null;
   }
 
-  #checkRequest({ atMs, outcome }: RunRequest): string | null {
+  #checkRequest({ atMs, outcome, statuses }: RunRequest): string | null {
     if (outcome === null) return null;
     const attempts = this.#attemptsAt(+outcome.scheduledFor);
     const answer = `was told that the manual run of ${outcome.scheduledFor.toISOString()} ${outcome.result}`;
     if (attempts.some((one) => one.atMs < atMs)) return `${answer}, but that run began before the request`;
     if (outcome.result === 'succeeded' && !attempts.some((one) => one.outcome === 'finished'))
       return `${answer}, but no attempt finished`;
+    if (statuses?.length === 0) return `${answer}, but the status then listed no job`;
     return null;
   }
 

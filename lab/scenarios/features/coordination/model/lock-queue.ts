@@ -16,6 +16,8 @@ interface Request {
 
 /** Together, the reads outlast the faults of a generated scenario, which may hold up writes and events but not reads. */
 const READS_MAX = 24;
+/** No run lasts this long, so the limit must not withdraw a request. */
+const WAIT_MS_MAX = 3_600_000;
 
 /** The model of an episode's lock, which is also an election: a queue that is served in order. */
 export class LockQueue {
@@ -43,7 +45,11 @@ export class LockQueue {
     const mode = participant.pick(['shared', 'exclusive'] as const);
     const isGranted = await coordinator.locks.request(
       name,
-      { lease, mode, ifAvailable: true },
+      {
+        ...(participant.chance(300) ? { ttlMs: participant.spec.ttlMs } : { lease }),
+        mode,
+        ifAvailable: true,
+      },
       (lock) => lock !== null,
     );
     const isAvailable = this.#queue.every((other) => other.mode === 'shared' && mode === 'shared');
@@ -98,7 +104,7 @@ export class LockQueue {
     if (value !== undefined)
       request.grant = await coordinator.elections.campaign(name, value, { lease, signal });
     else
-      await coordinator.locks.request(name, { lease, mode, signal }, (lock) => {
+      await coordinator.locks.request(name, { lease, mode, signal, timeoutMs: WAIT_MS_MAX }, (lock) => {
         request.grant = lock;
         return signal.aborted || new Promise((resolve) => onAbort(signal, () => resolve(true)));
       });

@@ -81,7 +81,7 @@ function drawMoment({ participant, history, entries }: Episode): {
 }
 
 /** A replica cannot read revisions before the snapshot that it restored, so any read of the past may fail with `Compacted`. */
-async function unlessCompacted(read: () => Promise<void>): Promise<void> {
+export async function unlessCompacted(read: () => Promise<void>): Promise<void> {
   try {
     await read();
   } catch (error) {

@@ -2,6 +2,7 @@ import type { Lease } from '../../../../../src/coordination/index.ts';
 import type { Participant } from '../participant.ts';
 import { Difference, Episode, LINEARIZABLE } from './episode.ts';
 import { LockQueue } from './lock-queue.ts';
+import { deleteOpenRange, listRange } from './open-ranges.ts';
 import { get, listAll, mirror, range, watch } from './reads.ts';
 import { select } from './store-model.ts';
 import { burst, put, remove, transaction, update, writeLarge } from './writes.ts';
@@ -13,6 +14,7 @@ const requestLock: Call = async (episode, lock) => lock.request(await liveLease(
 const calls: readonly Call[] = [
   ...[put, put, remove, update, transaction, transaction, transaction],
   ...[get, range, listAll, watch, mirror, readLease, revokeLease, requestLock, requestLock],
+  ...[listRange, listRange, deleteOpenRange],
   (episode) => burst(episode),
   async (episode) => (await liveLease(episode)).renew(),
   async (episode, lock) => lock.requestIfAvailable(await liveLease(episode)),

@@ -28,7 +28,8 @@ export async function put(episode: Episode): Promise<void> {
 }
 
 export async function remove(episode: Episode): Promise<void> {
-  const keys = episode.anySelector();
+  // Only the deletion of one key can have `ifRevision`.
+  const keys = episode.participant.chance(500) ? { key: episode.anyKey() } : episode.anySelector();
   const { compare, options } = drawConditions(episode, keys.key);
   const answer = await orRefusal(episode.coordinator.kv.delete(keys, options));
   check(
@@ -163,8 +164,9 @@ function drawConditions(
 }
 
 function drawFence({ participant, name, allTokens }: Episode): WriteOptions['ifLock'] | undefined {
-  return allTokens.length > 0 && participant.chance(300)
-    ? { name, token: participant.pick(allTokens) }
+  // Before the first grant, the fence has a token that the lock has never had.
+  return participant.chance(300)
+    ? { name, token: participant.pick(allTokens.length > 0 ? allTokens : [1]) }
     : undefined;
 }
 
