@@ -4,6 +4,8 @@
 import { cpus } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
+import { benchArchive } from './archive/load.ts';
+import { benchArchiveReads } from './archive/reads.ts';
 import { BREADTH_CASES, type CaseName } from './breadth/catalog.ts';
 import { benchBreadth } from './breadth.ts';
 import { benchBusyApp } from './busy-app.ts';
@@ -55,6 +57,9 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
     await benchGroups(scratch, count ?? 1000);
     for (const each of count === undefined ? [1000, 10_000] : [count]) await benchManyGroups(each);
   },
+  archive: (rounds = 6) => benchArchive(scratch, { rounds, minutes: 0 }),
+  'archive-failover': (minutes = 10) => benchArchive(scratch, { rounds: 0, minutes }),
+  'archive-reads': (rows = 1_000_000) => benchArchiveReads(scratch, rows),
   histories: (calls = 1000) => benchHistories(calls),
   memory: () => benchMemory(),
   storage: () => benchStorage(scratch),
