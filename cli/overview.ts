@@ -2,7 +2,6 @@
 export const OVERVIEW = `Usage: kontiki <command> [options]
 
 Kontiki is an embeddable Raft library for Node.js, with a fault-injection lab.
-This program creates and operates clusters, and tests code under faults.
 
   kontiki init app               replicate a state machine
   kontiki run partition-leader   cut off a simulated leader

@@ -19,8 +19,10 @@ it("a user's idempotency record and its pointer are written as in the golden fil
   const leader = lead(first);
   payThrough(leader, 'web');
   const written = { entries: leader.entries, snapshot: hex(Buffer.concat([...first.machine.snapshot()])) };
+  expect(written).toEqual(await golden('definition/named-user.json', written));
+  // This file's entry does not name the user, which makes no difference to the state.
   const recorded = await golden('definition/user-records.json', written);
-  expect(written).toEqual(recorded);
+  expect(written.snapshot).toEqual(recorded.snapshot);
 
   const restored = await LoneReplica.start(till, 1);
   await restored.machine.restore([Buffer.from(recorded.snapshot, 'hex')], { version: 1 });

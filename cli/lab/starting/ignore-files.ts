@@ -18,7 +18,6 @@ const IGNORED: readonly string[] = [
   '*.db',
   '*.db-*',
   '/*.jsonl',
-  '/entry.json',
   '/row.json',
   '/data/',
   '/*-data/',
@@ -35,8 +34,6 @@ const IGNORED: readonly string[] = [
   '/restored/',
   '/recovered/',
   '/left/',
-  '/copy/',
-  '/scratch/',
 ];
 
 /** @returns The name of the file if it was written, and otherwise nothing. */

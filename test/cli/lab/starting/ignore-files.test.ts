@@ -42,11 +42,11 @@ it.each(['counters', 'coordination', 'service', 'typescript'])(
         '.env',
         'cluster.secret',
         'new-certs/ca.key',
-        'copy/raft/log',
+        'left/n2/raft/log',
         'before.sqlite',
       ]),
     );
-    const sources = [...readdirSync(folder), 'src/data/rooms.ts', 'src/copy/text.ts', 'test/rows.jsonl'];
+    const sources = [...readdirSync(folder), 'src/data/rooms.ts', 'src/left/text.ts', 'test/rows.jsonl'];
     expect(ignoredOf(folder, [...PRIVATE, ...sources])).toEqual(PRIVATE);
   },
 );
