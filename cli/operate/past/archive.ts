@@ -3,6 +3,7 @@ import { adminSettings } from '../../../src/client/admin/admin-options.ts';
 import { AdminServers } from '../../../src/client/admin/admin-servers.ts';
 import { KontikiError } from '../../../src/common/errors.ts';
 import { nodeDisk } from '../../../src/platform/files/node-disk.ts';
+import { writeIgnoreFile } from '../../../src/platform/files/own-folder.ts';
 import { runArchive } from '../../../src/service/archive/archive.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import { type CliEnvironment, interruptible, messageOf } from '../../environment.ts';
@@ -37,6 +38,7 @@ export function archiveCommand(args: ArgumentsOf<typeof archive>, env: CliEnviro
       await runArchive({
         folder: resolve(args.folder),
         disk: nodeDisk(),
+        writeIgnoreFile,
         servers: new AdminServers(adminSettings(connection)),
         group: connection.group,
         keepMs,

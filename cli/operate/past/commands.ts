@@ -51,9 +51,9 @@ export const history = {
   },
   help: `
 Each line has an entry's index, the date of its moment, its handler, and its
-caller and user. With a key, the fields before and after it follow. Without one,
-it counts the entry's rows. It needs a definition with \`replicate: 'writes'\`,
-runs none of its code, and does not connect to the cluster.
+caller and user. For a key or a cell, the fields before and after it follow.
+Otherwise it counts the entry's rows. It needs a definition with
+\`replicate: 'writes'\`, runs none of its code, and does not connect to the cluster.
 
   kontiki history --backup /backups/shop --since 1h
   kontiki history orders 42 --backup /backups/shop

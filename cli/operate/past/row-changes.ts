@@ -1,7 +1,7 @@
 // How `kontiki history` and `kontiki undo` show an entry and a row's two sides.
 import { looksLikeCell, partsOf } from '../../../src/definition/replica/admin/selection.ts';
 import { decodeRow } from '../../../src/definition/tables/row-reader.ts';
-import type { RowChange } from '../../../src/service/archive/rows/followed-rows.ts';
+import { isOfCell, type RowChange } from '../../../src/service/archive/rows/followed-rows.ts';
 import { formatKey, formatValue, hasFields } from '../rows/row-text.ts';
 
 /** A side is absent if the key has no row there. The value of a cell can be undefined. */
@@ -33,6 +33,6 @@ export function describeSides(sides: Sides): string[] {
   return fields.length > 0 ? fields : ['only the order of the fields has changed'];
 }
 
-export function nameOfRow({ table, key, before, after }: RowChange): string {
-  return looksLikeCell(key, decodeRow(before ?? after ?? '')) ? table : `${table} ${formatKey(partsOf(key))}`;
+export function nameOfRow(change: RowChange): string {
+  return isOfCell(change) ? change.table : `${change.table} ${formatKey(partsOf(change.key))}`;
 }

@@ -21,6 +21,8 @@ export interface ArchiveSettings {
   readonly keepMs?: number | undefined;
   readonly signal: AbortSignal;
   readonly log: ArchiveLog;
+  /** Keeps the folder out of git. A simulation has no such function. */
+  readonly writeIgnoreFile?: (folder: string) => void;
 }
 
 const MOMENT_EVERY_MS = 1000;
@@ -40,6 +42,7 @@ export async function runArchive(settings: ArchiveSettings): Promise<void> {
   const onWait = (): void => warn('lock', `Another archive has ${settings.folder}, so this one waits.`);
   try {
     const folder = await ArchiveFolder.open(settings.folder, { disk, clock }, { signal, onWait });
+    if (folder !== null) settings.writeIgnoreFile?.(settings.folder);
     if (folder !== null) await follow(folder, settings, warn).finally(() => folder.close());
   } catch (error) {
     if (!signal.aborted) throw error;

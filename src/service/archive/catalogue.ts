@@ -1,7 +1,11 @@
 // Finds out which moments of an archive are intact, and for which dates they stand.
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import { RecoveryRefused } from '../../storage/errors.ts';
-import { type VerifiedFile, withBackupGroups } from '../../storage/offline/backup-file.ts';
+import {
+  type VerifiedBackup,
+  type VerifiedFile,
+  withBackupGroups,
+} from '../../storage/offline/backup-file.ts';
 import { type FileSurvey, type Reading, readHead, surveyFile } from './entries-file.ts';
 import { type Base, clusterOf, type Head, kindOf, type Moment } from './format.ts';
 
@@ -113,12 +117,12 @@ export class Catalogue {
 
   /** @throws RecoveryRefused unless the backup is intact, and is the one that the entries follow. */
   withBackup<T>({ backup, groups }: Base, use: (file: VerifiedFile) => Promise<T>): Promise<T> {
-    const { disk, folder, signal } = this.reading;
+    const { disk, folder, signal, onRead } = this.reading;
     const identify = (one: { clusterId: string; index: number; digest: string }): string =>
       `${one.clusterId} ${one.index} ${one.digest}`;
     return withBackupGroups(disk, `${folder}/${backup}`, signal, (file) => {
       if (file.groups.map(({ header }) => identify(header)).join() === groups.map(identify).join())
-        return use(file);
+        return use({ ...file, groups: file.groups.map((one) => observed(one, onRead)) });
       throw new RecoveryRefused('damaged', `${folder}/${backup} has been replaced by another backup`);
     });
   }
@@ -161,6 +165,16 @@ export class Catalogue {
     }
     return true;
   }
+}
+
+function observed(backup: VerifiedBackup, onRead: Reading['onRead']): VerifiedBackup {
+  async function* content(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of backup.content()) {
+      onRead?.(chunk.length);
+      yield chunk;
+    }
+  }
+  return { ...backup, content };
 }
 
 /** @param isWhole - Whether the file ends with the moment that a later head names, or null if none does. */

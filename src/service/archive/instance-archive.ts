@@ -5,6 +5,7 @@ import { InvalidOptions } from '../../common/errors.ts';
 import { aPositiveInteger, assertOptions } from '../../common/option-checks.ts';
 import type { PlainLogger } from '../../common/plain-logger.ts';
 import { nodeDisk } from '../../platform/files/node-disk.ts';
+import { writeIgnoreFile } from '../../platform/files/own-folder.ts';
 import { labHooks } from '../../platform/lab-hooks.ts';
 import { expecting, formatValue } from '../../raft/option-validation.ts';
 import { backupServers } from '../backup/instance-backups.ts';
@@ -36,6 +37,7 @@ export function archiveFrom(
   return runArchive({
     folder,
     disk: nodeDisk(),
+    writeIgnoreFile,
     servers: backupServers(settings),
     keepMs: options.keepMs,
     signal: AbortSignal.any([closing, options.signal ?? closing]),

@@ -1,6 +1,6 @@
 // Archives of real services, read with the command line.
 import { execFileSync } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, it } from 'vitest';
@@ -77,6 +77,7 @@ it('a member and then a client with admin:read archive a service, whose moments 
     });
   const project = temporaryFolder();
   const folder = join(project, 'archive');
+  mkdirSync(join(folder, '.snapshots'), { recursive: true });
   execFileSync('git', ['init', '--quiet', project]);
   const date = await archived(members[0], folder, () => write(members[1], 'first'));
   const first = await stateOf(members[1]);

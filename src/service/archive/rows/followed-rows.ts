@@ -1,3 +1,5 @@
+import { CELL_KEY, looksLikeCell } from '../../../definition/replica/admin/selection.ts';
+import { decodeRow } from '../../../definition/tables/row-reader.ts';
 import { type Encoded, encodeRow } from '../../../definition/tables/row-writer.ts';
 import type { VerifiedBackup } from '../../../storage/offline/backup-file.ts';
 import { forEachBackedUpRow, type RowWrite } from './row-replay.ts';
@@ -8,6 +10,10 @@ export interface RowChange {
   readonly key: string;
   readonly before: Encoded | undefined;
   readonly after: Encoded | undefined;
+}
+
+export function isOfCell({ key, before, after }: RowChange): boolean {
+  return key === CELL_KEY && looksLikeCell(key, decodeRow(before ?? after ?? ''));
 }
 
 /** Keeps the rows of some keys up to date, and no others. */

@@ -1,7 +1,8 @@
 import { parseEntryName } from '../../../definition/protocol/writes-entry.ts';
+import { CELL_KEY } from '../../../definition/replica/admin/selection.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { type DatedEffect, type DefinitionPast, effectsIn, type MissingEntries } from './effects.ts';
-import { FollowedRows, type RowChange } from './followed-rows.ts';
+import { FollowedRows, isOfCell, type RowChange } from './followed-rows.ts';
 import { isInternal, type RowWrite } from './row-replay.ts';
 
 export interface HistoryRequest {
@@ -28,7 +29,7 @@ export interface HistoryEntry {
   readonly caller: string | null;
   readonly user: string | null;
   readonly tables: readonly TableCounts[];
-  /** Present if the request has a key. */
+  /** Present if the request has a key, or names a cell. */
   readonly change?: RowChange;
 }
 
@@ -38,13 +39,16 @@ export async function* historyOf(
   request: HistoryRequest,
 ): AsyncGenerator<readonly HistoryEntry[] | MissingEntries> {
   const { table, key, since = Number.NEGATIVE_INFINITY, until = Number.POSITIVE_INFINITY } = request;
+  // A cell has no key, and only its row shows that a table is one.
   const followed =
-    key === undefined ? null : new FollowedRows((name, other) => name === table && other === key);
+    table === undefined
+      ? null
+      : new FollowedRows((name, other) => name === table && other === (key ?? CELL_KEY));
   const entryOf = ({ index, date, name, writes }: DatedEffect): HistoryEntry | [] => {
     const own = writes.filter((write) => !isInternal(write.table) && write.table === (table ?? write.table));
-    const [change] = own.length === 0 ? [] : (followed?.apply(own) ?? []);
-    if (own.length === 0 || (followed !== null && change === undefined) || date < since || date > until)
-      return [];
+    if (own.length === 0) return [];
+    const change = followed?.apply(own).find((one) => key !== undefined || isOfCell(one));
+    if ((key !== undefined && change === undefined) || date < since || date > until) return [];
     return { index, date, ...parseEntryName(name), tables: countsOf(own), ...(change && { change }) };
   };
   const series = withinDates(past, since, until);

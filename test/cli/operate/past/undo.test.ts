@@ -85,6 +85,12 @@ it("a row's history has each change with its user, and a user can forge nothing"
     });
   }));
 
+it("a cell's history needs no key", () =>
+  withArchive(async ({ api, history }) => {
+    for (const amount of [2, 3]) await api.add(amount);
+    expect((await history(['total'])).out).toMatch(/ add\n {4}added 2\n.* add\n {4}2 -> 5\n$/);
+  }));
+
 it('--since and --until select by the dates of the moments', () =>
   withArchive(async ({ api, archiver, history }) => {
     const dates = [];
@@ -130,7 +136,7 @@ it('an undo shows a preview, needs its phrase, and can be repeated', () =>
   }));
 
 it('it leaves alone a row that was written since, even with the same value, and then needs --force', () =>
-  withArchive(async ({ api, archiver, lastIndex, undo, operator }) => {
+  withArchive(async ({ api, archiver, lastIndex, undo }) => {
     await api.mistake({ put: items(3) });
     await api.mistake({ put: items(3, { by: 'mistake' }) });
     const index = await lastIndex();
@@ -159,7 +165,7 @@ it('several mistakes are undone from the last one back, and an undo can be undon
   }));
 
 it('an undo continues after an interruption, and leaves the idempotency records alone', () =>
-  withArchive(async ({ api, cluster, lastIndex, undo, operator, archiver, preview }) => {
+  withArchive(async ({ api, cluster, lastIndex, operator, archiver, preview }) => {
     await api.mistake({ put: items(1200) });
     await api.mistake({ clear: true }, { idempotencyKey: 'wipe' });
     const index = await lastIndex();
