@@ -11,7 +11,8 @@ Commands:
   init, secret     create a project, and the secret that secures its cluster
   demo, list       watch a cluster survive faults, and list built-in scenarios
   run, fuzz        run a fault scenario, or search with random ones
-  status, member   show the members and their problems, and add or remove one
+  status, console  show the problems, queues and members, as text or as a page
+  member           add, remove or replace a member
   backup, restore  save a running cluster, and create a new one from that file
   archive, undo    record every second, and take back a mistaken command
   rows, tasks      print or correct your tables, and retry or pause tasks

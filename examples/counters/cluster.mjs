@@ -21,4 +21,7 @@ const curl = process.platform === 'win32' ? 'curl.exe' : 'curl';
 console.log(`Once a leader is elected, try this in another terminal:
   ${curl} -X POST "http://${members[0].http}/apples?by=5"
   ${curl} http://${members[1].http}/apples
-  npx kontiki status --config kontiki.yaml`);
+  npx kontiki status --config kontiki.yaml
+
+To watch the cluster in a browser, open the address that this prints:
+  npx kontiki console --config kontiki.yaml`);

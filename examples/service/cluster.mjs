@@ -37,4 +37,7 @@ console.log(`Once the instances have printed their addresses, try this in anothe
   ${curl} -X POST http://127.0.0.1:8003/visits/ada
   ${curl} http://127.0.0.1:8003/report
   ${curl} http://127.0.0.1:8001/metrics
-  npx kontiki status --endpoints ${endpoints}`);
+  npx kontiki status --endpoints ${endpoints}
+
+To watch the service in a browser, open the address that this prints:
+  npx kontiki console --endpoints ${endpoints}`);

@@ -28,4 +28,7 @@ console.log(`Once the servers have printed their addresses, open http://127.0.0.
   curl -H 'idempotency-key: a' -d '{"room":"101","guest":"Ada","from":1,"nights":2}' http://127.0.0.1:8001/bookings
   curl -X POST http://127.0.0.1:8002/bookings/1/confirm
   curl http://127.0.0.1:8003/totals
-  npx kontiki status --endpoints ${endpoints}`);
+  npx kontiki status --endpoints ${endpoints}
+
+To watch the service in a browser, open the address that this prints:
+  npx kontiki console --endpoints ${endpoints}`);

@@ -1,4 +1,5 @@
 // The second half of `npm run build`. It calls the bundler's API, whose command line would list every file.
+import { readFileSync } from 'node:fs';
 import { build, type Plugin, rolldown } from 'rolldown';
 import { launcher, packageBundle } from './package-bundle.ts';
 import { ignoreUnreachableDeclarations } from './unreachable-declarations.ts';
@@ -50,7 +51,17 @@ await build([
     tsconfig: 'lab/reports/playground/page/tsconfig.json',
     moduleTypes: { '.css': 'text' },
     output: { dir: 'docs', format: 'iife', minify: true },
-    plugins: [asPage('playground.html', 'Kontiki playground')],
+    plugins: [asPage('playground.html', 'Kontiki playground', ['preact'])],
+  },
+  // `kontiki console` serves this file.
+  {
+    input: 'cli/operate/console/page/main.tsx',
+    platform: 'browser',
+    transform: FOR_BROWSERS,
+    tsconfig: 'cli/operate/console/page/tsconfig.json',
+    moduleTypes: { '.css': 'text' },
+    output: { dir: 'dist/bundle', format: 'iife', minify: true },
+    plugins: [asPage('console.html', 'Kontiki console', ['preact', 'uplot'])],
   },
 ]);
 
@@ -82,8 +93,12 @@ async function scriptOf(input: string): Promise<string> {
   return output[0].code;
 }
 
-/** A plugin that replaces the bundled script with a minimal HTML page that contains it. */
-function asPage(fileName: string, title: string): Plugin {
+/** A plugin that replaces the bundled script with a minimal HTML page that contains it, and the licences of its `packages`. */
+function asPage(fileName: string, title: string, packages: readonly string[]): Plugin {
+  const notices = packages.map(
+    (name) =>
+      `<!-- This page contains ${name}.\n\n${readFileSync(`node_modules/${name}/LICENSE`, 'utf8')}-->`,
+  );
   return {
     name: 'as-page',
     generateBundle(_options, bundle) {
@@ -96,6 +111,7 @@ function asPage(fileName: string, title: string): Plugin {
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">
 <title>${title}</title>
+${notices.join('\n')}
 <body>
 <script>${script}</script>
 </html>

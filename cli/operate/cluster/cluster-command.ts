@@ -31,6 +31,8 @@ export const DEPLOY_WAIT_MS = 300_000;
 /** Every other command counts as one that changes something, so a new command is guarded by default. */
 const READING_COMMANDS = [
   'status',
+  // The console refuses its own actions while the endpoints are in doubt.
+  'console',
   'check',
   'member list',
   'hosts list',
@@ -62,7 +64,12 @@ export function clusterCommand(
   return interruptible(env, async (signal) => {
     try {
       const problems = [...(options.problems ?? [])];
-      const resolved = await resolveConnection(args, env, problems, /^(status|rows|tasks|undo)\b/.test(name));
+      const resolved = await resolveConnection(
+        args,
+        env,
+        problems,
+        /^(status|console|rows|tasks|undo)\b/.test(name),
+      );
       const wantsService = args.service === true;
       if (wantsService && resolved.group !== undefined)
         problems.push('--service covers all groups, but --group, KONTIKI_GROUP or the config file names one');

@@ -37,7 +37,7 @@ export function scopeOf(command: string, args: ScopeArguments): Scope {
   if (command === 'tasks end-leases') return 'all';
   if (/^(rows|tasks|undo)/.test(command)) return 'machine';
   if (
-    ['status', 'check', 'backup'].includes(command) ||
+    ['status', 'console', 'check', 'backup'].includes(command) ||
     (command.startsWith('member ') && command !== 'member list')
   )
     return 'all';

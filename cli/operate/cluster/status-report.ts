@@ -87,15 +87,20 @@ export async function readStatus(
   };
 }
 
+/** Returns the flags that have led to the members, each after a space. */
+export function connectionFlagsOf(args: ConnectionArguments): string {
+  return (['config', 'endpoints', 'ca', 'cert', 'key'] as const)
+    .map((name) => (args[name] === undefined ? '' : ` --${name} ${shellWord(args[name])}`))
+    .join('');
+}
+
 /** Adds the flags that led to the service to the advised commands, which inherit only the environment variables. */
 function withConnectionFlags(
   { health, problems, notes }: Diagnosis,
   args: Arguments,
   isMarked: boolean,
 ): Diagnosis {
-  const flags = (['config', 'endpoints', 'ca', 'cert', 'key'] as const)
-    .map((name) => (args[name] === undefined ? '' : ` --${name} ${shellWord(args[name])}`))
-    .join('');
+  const flags = connectionFlagsOf(args);
   const scopeFor = (command: string): string =>
     !isMarked && command.startsWith('kontiki member') ? ' --service' : '';
   const completed = (one: Finding): Finding => ({

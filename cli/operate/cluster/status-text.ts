@@ -104,22 +104,22 @@ function formatCallers(callers: readonly ConnectedCaller[], isVerbose: boolean, 
     : [`Connected callers: ${shown.join(', ')}${others > 0 ? ` and ${others} more` : ''}`];
 }
 
-function rowOf({ id, address, membership, lag, status, startingMs }: MemberView): (string | number)[] {
-  if (status === null)
-    return [
-      id || '?',
-      address,
-      startingMs === undefined ? 'no answer' : 'starting',
-      ...Array<string>(7).fill('-'),
-    ];
-  const { state, role, term, disk, versions, certificates = [], consistency, memory } = status;
+export function roleOf({ membership, status, startingMs }: MemberView): string {
+  if (status === null) return startingMs === undefined ? 'no answer' : 'starting';
+  if (status.state !== 'running') return status.state;
+  return membership === 'none' ? 'not a member' : membership === 'learner' ? 'learner' : status.role;
+}
+
+function rowOf(member: MemberView): (string | number)[] {
+  const { id, address, lag, status } = member;
+  if (status === null) return [id || '?', address, roleOf(member), ...Array<string>(7).fill('-')];
+  const { term, disk, versions, certificates = [], consistency, memory } = status;
   const { min, max } = versions.supported.stateMachine;
   const expiryMs = Math.min(...certificates.map(({ validToMs }) => validToMs));
-  const runningRole = membership === 'none' ? 'not a member' : membership === 'learner' ? 'learner' : role;
   return [
     id,
     address,
-    state === 'running' ? runningRole : state,
+    roleOf(member),
     term,
     lag === null ? '-' : formatCount(lag),
     disk === null ? '-' : formatBytes(disk.freeBytes),

@@ -39,7 +39,7 @@ async function list(
   if (listed.length === 0) output.note('No job has been scheduled.');
   const rows = listed.map((job) => [
     job.name,
-    job.timeZone === null ? `every ${job.schedule} ms` : `${job.schedule} (${job.timeZone})`,
+    scheduleOf(job),
     job.instances,
     stateOf(job),
     job.last?.result ?? '-',
@@ -70,7 +70,11 @@ async function run(
   return outcome.result === 'succeeded' ? exitCode.ok : exitCode.refused;
 }
 
-function stateOf({ instances, current, isRequested }: JobStatus): string {
+export function scheduleOf({ schedule, timeZone }: JobStatus): string {
+  return timeZone === null ? `every ${schedule} ms` : `${schedule} (${timeZone})`;
+}
+
+export function stateOf({ instances, current, isRequested }: JobStatus): string {
   if (current?.isRunning) return 'running';
   if (instances === 0) return 'unscheduled';
   if (current !== null) return 'retrying';

@@ -97,7 +97,7 @@ export function jsonOfGap({ from, to, why }: MissingEntries): object {
   return { from: from && dateText(from), to: to && dateText(to), why };
 }
 
-function describeGap({ from, to, why }: MissingEntries): string {
+export function describeGap({ from, to, why }: MissingEntries): string {
   const dates = [from && ` after ${dateText(from)}`, to && ` before ${dateText(to)}`].filter(Boolean);
   return `Entries are missing${dates.join(' and')}: ${why}.`;
 }

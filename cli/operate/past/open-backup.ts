@@ -38,7 +38,7 @@ export function isArchive(path: string): boolean {
 export async function openArchive(
   folder: string,
   clusterId: string | undefined,
-  { output, signal }: Context,
+  { output, signal }: { readonly output: Pick<Context['output'], 'progress'>; readonly signal: AbortSignal },
 ): Promise<{ readonly catalogue: Catalogue; readonly series: readonly Series[] }> {
   let bytesRead = 0;
   const onRead = (bytes: number): void => {

@@ -54,7 +54,7 @@ export async function retryOrDelete(
 }
 
 function formatPreview(preview: DeadTaskPreview): string[] {
-  const { action, selection, matching, errors } = preview;
+  const { matching, errors } = preview;
   const lines = errors.map(({ count, id, error }) => [
     '',
     formatCount(count),
@@ -66,12 +66,13 @@ function formatPreview(preview: DeadTaskPreview): string[] {
     describePreview(preview),
     ...table([['', 'TASKS', 'SUCH AS', 'LAST ERROR'], ...lines]),
     ...(others > 0 ? [`  and ${formatCounted(others, 'task')} with other errors`] : []),
-    ...(action === 'delete'
-      ? [
-          `Deleting cannot be undone. \`kontiki rows ${selection.table} --index state dead\` exports the dead tasks.`,
-        ]
-      : []),
+    ...warningsOf(preview),
   ];
+}
+
+export function warningsOf({ action, selection }: DeadTaskPreview): string[] {
+  const warning = `Deleting cannot be undone. \`kontiki rows ${selection.table} --index state dead\` exports the dead tasks.`;
+  return action === 'delete' ? [warning] : [];
 }
 
 export function askToConfirm(phrase: string | null, given: string | undefined, subject: string): string[] {

@@ -1,4 +1,5 @@
 import { Component, render } from 'preact';
+import colours from '../../../../src/tooling/page-colours.css';
 import type { Action } from '../action.ts';
 import { Run } from '../run.ts';
 import { suggest } from '../suggest.ts';
@@ -186,5 +187,5 @@ function Suggested({ run, act }: { readonly run: Run; readonly act: (action: Act
   );
 }
 
-document.head.append(Object.assign(document.createElement('style'), { textContent: css }));
+document.head.append(Object.assign(document.createElement('style'), { textContent: colours + css }));
 render(<Playground />, document.body);
