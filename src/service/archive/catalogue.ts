@@ -7,7 +7,7 @@ import {
   withBackupGroups,
 } from '../../storage/offline/backup-file.ts';
 import { type FileSurvey, type Reading, readHead, surveyFile } from './entries-file.ts';
-import { type Base, clusterOf, type Head, kindOf, type Moment } from './format.ts';
+import { type Base, clusterOf, expiredName, type Head, kindOf, type Moment } from './format.ts';
 
 export interface HeadedFile {
   readonly name: string;
@@ -45,6 +45,7 @@ export class Catalogue {
   readonly reading: Reading;
   /** The names of the archive's own files, in the order of their creation. */
   readonly names: readonly string[];
+  /** Those that are being deleted are left out. */
   readonly series: readonly Series[];
   /** The files of entries, with null for a head that is torn or damaged. */
   readonly heads: ReadonlyMap<string, Head | null>;
@@ -68,7 +69,10 @@ export class Catalogue {
     this.reading = reading;
     this.names = names;
     this.heads = heads;
-    const files = [...heads].flatMap(([name, head]) => (head === null ? [] : { name, head }));
+    const existing = new Set(names);
+    const files = [...heads].flatMap(([name, head]) =>
+      head === null || existing.has(expiredName(head.backup)) ? [] : { name, head },
+    );
     for (const { head } of files) if (head.previous !== null) this.#successors.set(head.previous.file, head);
     this.series = [...Map.groupBy(files, ({ head }) => head.backup).values()].map((own) => {
       const [first, ...others] = own as [HeadedFile, ...HeadedFile[]];

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import type { Clock } from '../../platform/clock.ts';
 import type { DirectoryLock, Disk, DiskFile } from '../../platform/disk.ts';
 import { codeOf } from '../../platform/thrown-value.ts';
@@ -28,6 +29,7 @@ export class ArchiveFolder {
     { signal, onWait }: { readonly signal: AbortSignal; onWait(): void },
   ): Promise<ArchiveFolder | null> {
     await disk.makeDirectory(path);
+    await disk.syncDirectory(dirname(path));
     refuseOtherContents(path, await disk.list(path));
     while (!signal.aborted) {
       const lock = await disk.lock(path).catch((error: unknown) => {

@@ -62,10 +62,12 @@ export interface Head extends Base, Pick<Moment, 'date' | 'runMs'> {
 
 export const clusterOf = ({ groups }: Base): ClusterId => groups[0]?.clusterId ?? '';
 
-const FILE_NAME = /^(\d{10})-\d{8}T\d{6}Z\.(backup|entries|partial)$/;
+const FILE_NAME = /^(\d{10})-\d{8}T\d{6}Z\.(backup|entries|partial|expired)$/;
 
-/** A backup is `partial` until it has been verified. */
-export type FileKind = 'backup' | 'entries' | 'partial';
+/** A backup is `partial` until it has been verified, and `expired` while its series is being deleted. */
+export type FileKind = 'backup' | 'entries' | 'partial' | 'expired';
+
+export const expiredName = (backup: string): string => backup.replace(/backup$/, 'expired');
 
 export function fileName(number: number, date: number, kind: FileKind): string {
   const time = new Date(date).toISOString().replace(/[-:]|\.\d+/g, '');

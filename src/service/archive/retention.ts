@@ -3,7 +3,7 @@ import { RecoveryRefused } from '../../storage/errors.ts';
 import { openBackup, readLayout } from '../../storage/offline/backup-file.ts';
 import { Catalogue, type Series } from './catalogue.ts';
 import type { ArchiveFolder } from './folder.ts';
-import { clusterOf, kindOf } from './format.ts';
+import { clusterOf, expiredName, kindOf } from './format.ts';
 
 export interface Pruned {
   readonly deleted: readonly string[];
@@ -28,11 +28,38 @@ export async function prune(
       all.filter((one) => startOf(one) <= oldestRunMs),
       damage,
     );
-    for (const name of older) await folder.disk.remove(folder.pathOf(name));
     deleted.push(...older);
   }
+  await deleteFiles(folder, catalogue, deleted);
   const later = catalogue.series.map(startOf).filter((runMs) => runMs > oldestRunMs);
   return { deleted, damage, nextRunMs: later.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY) };
+}
+
+/**
+ * Deletes files, and what an interrupted deletion has left. A series that lacks some of its files would look damaged. So each backup is first
+ * renamed, from the oldest on, which hides its series at once. The renamed file goes last. Each step begins with a sync,
+ * because the previous one may be that of a process which has crashed.
+ */
+async function deleteFiles(
+  folder: ArchiveFolder,
+  { names, heads }: Catalogue,
+  doomed: readonly string[],
+): Promise<void> {
+  const { disk } = folder;
+  const expired = new Set(names.filter((name) => kindOf(name) === 'expired'));
+  const others = new Set(doomed.filter((name) => kindOf(name) !== 'backup'));
+  for (const name of doomed.filter((one) => kindOf(one) === 'backup')) {
+    await disk.syncDirectory(folder.path);
+    await disk.rename(folder.pathOf(name), folder.pathOf(expiredName(name)));
+    expired.add(expiredName(name));
+  }
+  for (const [name, head] of heads)
+    if (head !== null && expired.has(expiredName(head.backup))) others.add(name);
+  if (others.size + expired.size === 0) return;
+  await disk.syncDirectory(folder.path);
+  for (const name of others) await disk.remove(folder.pathOf(name));
+  await disk.syncDirectory(folder.path);
+  for (const name of expired) await disk.remove(folder.pathOf(name));
 }
 
 /** Returns the files before the latest intact one of some series. */
@@ -51,13 +78,13 @@ async function replacedFiles(
   return [];
 }
 
-/** Returns the cluster's files before a series. A backup follows its entries, so an interrupted deletion leaves a usable series. */
+/** Returns the cluster's files before a series, with the older series first. */
 async function filesBefore(catalogue: Catalogue, series: Series): Promise<string[]> {
   const clusterId = clusterOf(series.base);
   const names: string[] = [];
   for (const other of catalogue.series.slice(0, catalogue.series.indexOf(series)))
     if (clusterOf(other.base) === clusterId)
-      names.push(...other.files.map(({ name }) => name).reverse(), other.base.backup);
+      names.push(...other.files.map(({ name }) => name), other.base.backup);
   const followed = new Set(catalogue.series.map(({ base }) => base.backup));
   // A crash can leave a backup without entries, or a file without a head.
   for (const name of catalogue.names.filter((one) => one < series.base.backup && !followed.has(one))) {

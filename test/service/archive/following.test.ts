@@ -1,5 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { expect, it, onTestFinished } from 'vitest';
+import { dirname } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { statusCommand } from '../../../cli/operate/cluster/status.ts';
 import { snapshotPolicy } from '../../../src/index.ts';
 import { HOLD_MS } from '../../../src/node/snapshots/log-holds.ts';
@@ -76,7 +77,9 @@ it('every member holds its log for a stopped archive, which then continues witho
       out: expect.stringContaining(note),
     });
     const stop = await archiver.start();
-    expect((await operator.run(statusCommand, { interval: '1s' })).out).toMatch(/^(?!.*Notes).* is [01]s behind/s);
+    expect((await operator.run(statusCommand, { interval: '1s' })).out).toMatch(
+      /^(?!.*Notes).* is [01]s behind/s,
+    );
     expect(Math.min(...floors(cluster))).toBeGreaterThanOrEqual(50);
     expect(cluster.leader.metrics().raft_archive_delay_seconds).toBeLessThan(3);
     await stop();
@@ -307,3 +310,32 @@ it('a state machine without snapshots is refused', () =>
     ({ archiver }) => expect(archiver.run().ended).rejects.toMatchObject({ reason: 'no-snapshot-method' }),
     () => ({ stateMachine: { apply: () => 0, query: () => 0 } }),
   ));
+
+it('the name of its folder is durable before the first moment', () =>
+  withArchiver(async ({ archiver }) => {
+    const synced = vi.spyOn(archiver.disk, 'syncDirectory');
+    await (await archiver.start())();
+    expect(synced.mock.calls[0]).toEqual([dirname(archiver.folder)]);
+  }));
+
+it('a deletion that is interrupted at any file shows no damage, and is completed later', () =>
+  withArchiver(async ({ api, cluster, archiver }) => {
+    useSmallFiles();
+    let stop = await archiver.start();
+    for (let round = 0; round < 8; round += 1)
+      await putAll(api, items(12, { round })).then(() => archiver.moment());
+    await stop();
+    const { remove } = archiver.disk;
+    const seen = [];
+    archiver.disk.remove = async (path) => {
+      await remove(path);
+      seen.push((await archiver.contents()).damage);
+      if (seen.length === 1) throw new Error('interrupted');
+    };
+    stop = await archiver.start({ keepMs: 1 });
+    await cluster.sleep(5000);
+    await stop();
+    expect(seen.length).toBeGreaterThan(3);
+    expect(seen.flat()).toEqual([]);
+    expect([archiver.files('.expired').length, archiver.files('.backup').length]).toEqual([0, 1]);
+  }));
