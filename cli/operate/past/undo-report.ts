@@ -2,10 +2,10 @@ import { entryName } from '../../../src/definition/protocol/writes-entry.ts';
 import { partsOf } from '../../../src/definition/replica/admin/selection.ts';
 import { dateText } from '../../../src/service/archive/ranges.ts';
 import type { PlannedRow, UndoPlan } from '../../../src/service/archive/rows/undo-plan.ts';
+import type { SortedRows } from '../../../src/service/archive/rows/undo-rows.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import { shortened } from '../../../src/tooling/table.ts';
 import { describeSides, nameOfRow, sidesOf } from './row-changes.ts';
-import type { SortedRows } from './undo-rows.ts';
 
 const EXAMPLES_MAX = 5;
 const WIDTH_MAX = 160;

@@ -2,6 +2,12 @@ import { resultOf } from '../../../src/client/admin/admin-servers.ts';
 import type { NodeStatus } from '../../../src/common/status/node-status.ts';
 import { sha256Of } from '../../../src/platform/bytes/digest.ts';
 import { planUndo, type UndoPlan } from '../../../src/service/archive/rows/undo-plan.ts';
+import {
+  carryOutUndo,
+  previewUndo,
+  type SendUndo,
+  type SortedRows,
+} from '../../../src/service/archive/rows/undo-rows.ts';
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { CliEnvironment } from '../../environment.ts';
@@ -14,7 +20,6 @@ import { ClusterRows } from '../rows/cluster-rows.ts';
 import type { undo } from './commands.ts';
 import { asInput, openArchive } from './open-backup.ts';
 import { describeLeft, describePreview, jsonOfUndo } from './undo-report.ts';
-import { carryOutUndo, previewUndo, type SendUndo, type SortedRows } from './undo-rows.ts';
 
 type Arguments = ArgumentsOf<typeof undo>;
 

@@ -24,6 +24,7 @@ import { resourceMutants } from './mutants/runtime/resources.ts';
 import { sessionMutants } from './mutants/runtime/sessions.ts';
 import { upgradeMutants } from './mutants/runtime/upgrades.ts';
 import { whileLeaderMutants } from './mutants/runtime/while-leader.ts';
+import { archiveMutants } from './mutants/services/archive.ts';
 import { callerMutants } from './mutants/services/callers.ts';
 import { coordinationMutants } from './mutants/services/coordination.ts';
 import { definitionMutants } from './mutants/services/definitions.ts';
@@ -41,6 +42,7 @@ import { writesMutants } from './mutants/services/writes.ts';
 export const mutants: readonly Mutant[] = [
   ...adminMutants,
   ...callerMutants,
+  ...archiveMutants,
   ...queueMutants,
   ...callMutants,
   ...clientMutants,

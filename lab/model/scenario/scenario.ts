@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
+import type { ArchiveSpec } from './archive-spec.ts';
 import type {
   BurstsSpec,
   CallsSpec,
@@ -227,6 +228,7 @@ export interface WorkloadSpec {
   readonly tenants?: TenantsSpec | undefined;
   /** The number of clients with a name and drawn grants. Default: none. */
   readonly callers?: number | undefined;
+  readonly archive?: ArchiveSpec | undefined;
   readonly queues?: QueuesSpec | undefined;
   readonly service?: ServiceSpec | undefined;
 }

@@ -1,4 +1,5 @@
 import { withMemoryBounds } from '../generators/generate-limits.ts';
+import { archiveFeature } from './archive/feature.ts';
 import { burstsFeature } from './bursts/feature.ts';
 import { callersFeature } from './callers/feature.ts';
 import { adminFeature, callsFeature } from './calls/feature.ts';
@@ -92,4 +93,5 @@ export const features: readonly Feature[] = [
   slowSchemasFeature,
   callersFeature,
   queuesFeature,
+  archiveFeature,
 ];

@@ -1,5 +1,6 @@
 /** The features that have runs of their own in each cycle of a general campaign (lab/kontiki-tests/fuzz/run-schedule.ts). */
 
+import { archiveFeature } from './archive/feature.ts';
 import { callersFeature } from './callers/feature.ts';
 import type { Feature } from './contract.ts';
 import { writesFeature } from './definition/writes/feature.ts';
@@ -31,6 +32,7 @@ export const RECENT_FEATURES: readonly { readonly feature: Feature; readonly sin
   { feature: queuesFeature, since: '0.13.0' },
   { feature: callersFeature, since: '0.13.0' },
   { feature: queuesFeature, since: '0.13.0' },
+  { feature: archiveFeature, since: '0.14.0' },
 ];
 /** These focuses get only the runs above. Each other one also owns a slot, which it uses when it is due. */
 export const WITHOUT_OWN_SLOT: readonly Feature[] = [

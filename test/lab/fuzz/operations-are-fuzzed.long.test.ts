@@ -5,6 +5,7 @@ import { RunSchedule } from '../../../lab/kontiki-tests/fuzz/run-schedule.ts';
 import { focusable } from '../../../lab/kontiki-tests/fuzz/situations.ts';
 import { runScenario } from '../../../lab/scenarios/runner/run-scenario.ts';
 import { Admin } from '../../../src/client/admin/admin.ts';
+import { AdminServers } from '../../../src/client/admin/admin-servers.ts';
 import { Client } from '../../../src/client/client.ts';
 import { Coordinator } from '../../../src/coordination/coordinator.ts';
 import { Elections } from '../../../src/coordination/elections.ts';
@@ -15,6 +16,10 @@ import { Locks } from '../../../src/coordination/locks.ts';
 import { Database } from '../../../src/definition/tables/database.ts';
 import { CallerGate } from '../../../src/node/clients/caller-gate.ts';
 import { RaftNode } from '../../../src/node/raft-node.ts';
+import { Catalogue } from '../../../src/service/archive/catalogue.ts';
+import { LogSource } from '../../../src/service/archive/log-source.ts';
+import { FollowedRows } from '../../../src/service/archive/rows/followed-rows.ts';
+import { RowReplay } from '../../../src/service/archive/rows/row-replay.ts';
 
 /** The most runs of each feature. A test ends as soon as all has been drawn. */
 const RUNS_MAX = 4;
@@ -192,5 +197,18 @@ it('named callers make each call of coordination, both with and without its gran
     ['callers'],
     [...calls, ...ranges].flatMap((call) => [`${call} allowed`, `${call} refused`]),
     { 'revision refused': 'Every caller may read the revision.' },
+  );
+});
+
+it('each operation of an archive, of its readers and of an undo is drawn', async () => {
+  const { start } = AdminServers.prototype;
+  vi.spyOn(AdminServers.prototype, 'start').mockImplementation(function (this: AdminServers, ...args) {
+    const [, { operation, arguments: given }] = args;
+    note(Object(given).request?.action ?? operation, []);
+    return start.apply(this, args);
+  });
+  await expectDrawn(
+    ['archive', 'archive', 'archive'],
+    [...watch({ LogSource, Catalogue, RowReplay, FollowedRows }), 'markLog', 'readLog', 'check-undo', 'undo'],
   );
 });

@@ -5,6 +5,7 @@ import type { CertifyOptions } from '../../../lab/index.ts';
 import { readRequestMutants } from '../../../lab/kontiki-tests/zoo/mutants/consensus/read-requests.ts';
 import { placementMutants } from '../../../lab/kontiki-tests/zoo/mutants/runtime/placement.ts';
 import { progressMutants } from '../../../lab/kontiki-tests/zoo/mutants/runtime/progress.ts';
+import { archiveMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/archive.ts';
 import { callerMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/callers.ts';
 import { deployMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/deploys.ts';
 import { guidePathMutants } from '../../../lab/kontiki-tests/zoo/mutants/services/guide-path.ts';
@@ -336,6 +337,8 @@ it('every deliberate bug (mutant) that `npm run zoo` skips by default has a test
   tested.push(...guidePathMutants.map(({ name }) => name));
   // callers.long.test.ts detects all of these.
   tested.push(...callerMutants.map(({ name }) => name));
+  // archive.long.test.ts detects all of these.
+  tested.push(...archiveMutants.map(({ name }) => name));
   // queues.long.test.ts detects all of these.
   tested.push(...queueMutants.map(({ name }) => name));
   expect([...tested, reportMutant, ...inCampaign]).toEqual(expect.arrayContaining(skipped));

@@ -6,7 +6,8 @@ import { type Heap, simulatedHeap } from '../../../../src/platform/heap.ts';
 import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
 import type { Index } from '../../../../src/raft/log/entry.ts';
 import { fileStorage } from '../../../../src/storage/index.ts';
-import { restorePrepared } from '../../../../src/storage/offline/restore-backup.ts';
+import type { BackupSource } from '../../../../src/storage/offline/backup-file.ts';
+import { restorePrepared, restoreSource } from '../../../../src/storage/offline/restore-backup.ts';
 import { isExcused } from '../../../worlds/workload/excused-errors.ts';
 import { nodeSettings } from '../../../worlds/world/node-settings.ts';
 import type { SimulatedProcess } from '../../../worlds/world/simulated/engine/process.ts';
@@ -20,6 +21,8 @@ export type HostedNode = RaftNode<unknown, unknown, unknown, unknown>;
 export interface OwnHostOptions {
   /** Default: the memory guard does not run. */
   readonly heap?: Heap;
+  /** Is added to the monotonic clock of the host, but not to those of its machine and its timers. */
+  readonly skippedMs?: () => number;
   readonly serveAdmin?: RaftHostOptions['serveAdmin'];
   readonly groups: (group: GroupId) => AnyGroupOptions;
 }
@@ -84,7 +87,7 @@ export class OwnHosts {
    * @param onRestored - Gets the index of the backup, while no host runs.
    */
   async restore(
-    backup: Uint8Array,
+    backup: Uint8Array | BackupSource,
     onRestored: (index: Index) => void,
     optionsOf: (id: NodeId) => OwnHostOptions,
   ): Promise<void> {
@@ -100,10 +103,15 @@ export class OwnHosts {
           ...cluster.machine(id).platformFor(thread),
           random: SimulatedRandom.fromSeed(seed),
         };
+        const options = { backup: BACKUP, out: RESTORED, members, platform };
+        if (typeof backup === 'function') {
+          ({ index } = (await restoreSource(backup, options, async (state) => state)).backup);
+          return;
+        }
         const file = await platform.disk.open(BACKUP, { create: true });
         await file.append(backup);
         await file.close();
-        ({ index } = (await restorePrepared({ backup: BACKUP, out: RESTORED, members, platform })).backup);
+        ({ index } = (await restorePrepared(options)).backup);
       });
     this.#isRestored = true;
     onRestored(index);
@@ -153,11 +161,16 @@ export class OwnHosts {
   #open(id: NodeId, thread: SimulatedThread, options: OwnHostOptions): Promise<RaftHost> {
     const { cluster, simulation, scenario } = this.#run;
     const { clock, random } = thread;
+    const { skippedMs } = options;
     const { members } = this;
     const { raft, snapshots } = nodeSettings(scenario.cluster);
     return RaftHost.open({
       id,
-      platform: { clock, random, ...(options.heap && { [simulatedHeap]: options.heap }) },
+      platform: {
+        clock: skippedMs ? { ...clock, now: () => clock.now() + skippedMs() } : clock,
+        random,
+        ...(options.heap && { [simulatedHeap]: options.heap }),
+      },
       storage: fileStorage({
         directory: this.#isRestored ? `${RESTORED}/${id}` : `/${this.#name}`,
         platform: cluster.machine(id).platformFor(thread),

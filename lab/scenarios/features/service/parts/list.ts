@@ -1,3 +1,4 @@
+import { archivePart } from '../../archive/service-part.ts';
 import { applySpeedPart } from './apply-speed.ts';
 import { backupPremisesPart } from './backup-premises.ts';
 import { clientCallsPart } from './client-calls.ts';
@@ -45,4 +46,5 @@ export const serviceParts: readonly ServicePart[] = [
   progressPart,
   runAheadPart,
   sqliteVersionsPart,
+  archivePart,
 ];

@@ -5,8 +5,8 @@ import {
   type Undo,
   type UndoneRow,
   undoItems,
-} from '../../../src/definition/protocol/undo.ts';
-import type { PlannedRow, UndoPlan } from '../../../src/service/archive/rows/undo-plan.ts';
+} from '../../../definition/protocol/undo.ts';
+import type { PlannedRow, UndoPlan } from './undo-plan.ts';
 
 export type SendUndo = (request: Undo, rows: Uint8Array) => Promise<readonly UndoneRow[]>;
 
