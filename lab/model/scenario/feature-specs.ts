@@ -229,7 +229,14 @@ export interface ServiceLoad {
 
 /** A fault of a user's program. The testing functions draw it, and a scenario file has no words for it. */
 export interface ProgramFaultSpec {
-  readonly how: 'blocks' | 'holds-answers' | 'restarts' | 'deploys' | 'is-refused' | 'is-disturbed';
+  readonly how:
+    | 'blocks'
+    | 'holds-answers'
+    | 'restarts'
+    | 'deploys'
+    | 'is-refused'
+    | 'is-disturbed'
+    | 'is-reset';
   /** The position among the calls of the run of the call that the fault hits. */
   readonly call?: number | undefined;
   readonly course?: RequestCourse;

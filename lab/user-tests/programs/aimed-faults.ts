@@ -1,3 +1,5 @@
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Selector } from '../../model/scenario/scenario.ts';
 import { pick } from '../../worlds/world/simulated/engine/random.ts';
 import type { Timeline } from '../../worlds/world/timeline.ts';
 import type { RequestVariant } from '../search/request-faults.ts';
@@ -11,6 +13,8 @@ import type { FaultFinder, InjectedFault, RunContext } from './run-context.ts';
 /** The `line` of a step that no file has. */
 export const AIMED_LINE = 0;
 
+/** A process that is back this soon meets the messages and the timers from before its crash. */
+const BRIEF_MS_MAX = 100;
 const SIGNS: Readonly<Record<string, number>> = { ahead: 1, back: -1 };
 
 /** Waits for the triggers of a run's planned faults, and then hands each to the timeline as a step. */
@@ -77,7 +81,8 @@ export class AimedFaults {
     if (boot === null || this.isSuspended) return;
     const drawn = drawFault(planned.name, {
       on: { kind: 'ids', ids: [id] },
-      forMs: planned.forMs,
+      from: planned.variant === 'from-servers' ? this.#serversBeside(id) : undefined,
+      forMs: planned.variant === 'brief' ? random.integer(1, BRIEF_MS_MAX) : planned.forMs,
       random,
       drawShiftMs: () =>
         (SIGNS[planned.variant ?? ''] ?? pick(random, [-1, 1])) * random.integer(outlastMs, 3 * outlastMs),
@@ -88,6 +93,12 @@ export class AimedFaults {
           : { number: calls.lastIndexOf(call), place: placeOf(call), isFetch: call.role === 'fetch' },
     });
     this.#add(drawn, { planned, instance: id, call }, when);
+  }
+
+  /** Returns undefined, which stands for all other machines, if there is no other server. */
+  #serversBeside(id: NodeId): Selector | undefined {
+    const ids = this.#run.machines.serverIds.filter((other) => other !== id);
+    return ids.length === 0 ? undefined : { kind: 'ids', ids };
   }
 
   #add(
@@ -110,7 +121,8 @@ export class AimedFaults {
 }
 
 function requestVariantOf({ name, variant }: PlannedFault, call: Call | null): RequestVariant | undefined {
-  if (variant === 'ahead' || variant === 'back') return undefined;
+  if (variant === 'ahead' || variant === 'back' || variant === 'from-servers' || variant === 'brief')
+    return undefined;
   return variant ?? (name === 'lost-answer' && call?.destination !== undefined ? 'no-answer' : undefined);
 }
 

@@ -39,14 +39,17 @@ export interface Invocation {
   readonly destination?: string;
   /** For the callback of a job, the number of the attempt. */
   readonly attempt?: number;
-  /** A `callback` is a call of Kontiki to the application, which runs a job or holds a lock. A `timer` is one of a worker's that fires. */
-  readonly role: 'read' | 'write' | 'outside' | 'fetch' | 'callback' | 'timer';
+  /**
+   * A `callback` is a call of Kontiki to the application, which runs a job or holds a lock. A `timer` is one of a worker's that fires, and a `step`
+   * is a worker's write to a socket or a file.
+   */
+  readonly role: 'read' | 'write' | 'outside' | 'fetch' | 'callback' | 'timer' | 'step';
   readonly stack: object;
 }
 
 export interface Call extends Invocation {
   readonly instance: NodeId;
-  readonly victim: 'instance' | 'worker';
+  readonly victim: 'instance' | 'worker' | 'peer';
   /** The callback in which the call was made. */
   readonly parent: Call | undefined;
   /** The number of earlier calls from this site in the run. */

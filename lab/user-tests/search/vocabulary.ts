@@ -5,28 +5,33 @@ import { pick, type SimulatedRandom } from '../../worlds/world/simulated/engine/
 import { formatLength } from './print.ts';
 import { courseOf, type RequestVariant } from './request-faults.ts';
 
-/** The parts of a test that a fault can hit. A `node` runs the user's state machine, and an `instance` a service with its `app`. */
-export type Victim = 'node' | 'instance' | 'worker' | 'script';
+/**
+ * The parts of a test that a fault can hit. A `node` runs the user's state machine, and an `instance` a service with its `app`.
+ * A `peer` is a worker in a test without nodes.
+ */
+export type Victim = 'node' | 'instance' | 'worker' | 'peer' | 'script';
 
 const victimsOf = {
-  crash: ['node', 'instance', 'worker'],
-  'power-cut': ['node', 'instance'],
-  close: ['node', 'worker'],
-  pause: ['node', 'instance', 'worker'],
+  crash: ['node', 'instance', 'worker', 'peer'],
+  'power-cut': ['node', 'instance', 'peer'],
+  close: ['node', 'worker', 'peer'],
+  pause: ['node', 'instance', 'worker', 'peer'],
   'blocked-event-loop': ['instance'],
-  partition: ['node', 'instance', 'worker'],
+  partition: ['node', 'instance', 'worker', 'peer'],
+  delay: ['peer'],
+  reset: ['peer'],
   disk: ['node', 'instance'],
   'slow-disk': ['node', 'instance'],
   wipe: ['node'],
-  clock: ['node', 'instance', 'worker'],
+  clock: ['node', 'instance', 'worker', 'peer'],
   deploy: ['instance'],
-  'lost-answer': ['instance', 'worker', 'script'],
+  'lost-answer': ['instance', 'worker', 'script', 'peer'],
   'late-answer': ['worker', 'script'],
   'late-value': ['script'],
-  outage: ['instance', 'worker'],
-  'slow-request': ['instance', 'worker'],
-  'hung-request': ['instance', 'worker'],
-  'error-response': ['instance', 'worker'],
+  outage: ['instance', 'worker', 'peer'],
+  'slow-request': ['instance', 'worker', 'peer'],
+  'hung-request': ['instance', 'worker', 'peer'],
+  'error-response': ['instance', 'worker', 'peer'],
 } as const satisfies Readonly<Record<string, readonly Victim[]>>;
 
 /** The names of the faults that can hit one of these parts of a test. */
@@ -39,6 +44,8 @@ export type FaultName<Of extends Victim = Victim> = {
 /** The choices that the testing function has made for one fault. */
 export interface Circumstances {
   readonly on: Selector;
+  /** The other ends of the links that a partition or a delay hits. Default: all other machines. */
+  readonly from?: Selector | undefined;
   readonly forMs: number;
   /** Chooses among the forms of the fault. */
   readonly random: SimulatedRandom;
@@ -67,6 +74,8 @@ export interface DrawnFault {
 
 /** More writes than any run makes. */
 const ALL_WRITES = 2 ** 30;
+/** The short delays reorder the messages of different connections, and the long ones also exceed timeouts. */
+const DELAYS_MS = [30, 200, 1000, 3000];
 
 const draws: Readonly<
   Record<Exclude<FaultName, 'late-value'>, (circumstances: Circumstances) => DrawnFault>
@@ -78,11 +87,29 @@ const draws: Readonly<
   pause: ({ on, forMs }) => lasting({ kind: 'pause', on }, forMs, '% was paused'),
   'blocked-event-loop': ({ on, forMs }) =>
     lasting({ kind: 'program', on, how: 'blocks' }, forMs, 'the event loop of % was blocked'),
-  partition({ on, forMs, random }) {
+  partition({ on, from = null, forMs, random }) {
     const direction = random.chance(250) ? 'incoming' : 'both';
-    const effect = direction === 'both' ? '% was cut off' : '% could send but not receive';
-    return lasting({ kind: 'partition', shape: 'cut-off', on, from: null, direction }, forMs, effect);
+    const others = from?.kind === 'ids' ? ` from ${from.ids.join(', ')}` : '';
+    const effect = `${direction === 'both' ? '% was cut off' : '% could send but not receive'}${others}`;
+    return lasting({ kind: 'partition', shape: 'cut-off', on, from, direction }, forMs, effect);
   },
+  delay({ on, from, forMs, random }) {
+    const latency = { fromMs: 0, toMs: pick(random, DELAYS_MS) };
+    const fault = {
+      kind: 'network',
+      on,
+      ...(from && { from }),
+      latency,
+      lossPerMille: null,
+      duplicatePerMille: null,
+    } as const;
+    return lasting(fault, forMs, `the messages of % took up to ${formatLength(latency.toMs)}`);
+  },
+  reset: ({ on }) => ({
+    fault: { kind: 'program', on, how: 'is-reset' },
+    forMs: 0,
+    describe: (id, when) => `the connections of ${id} broke${when}`,
+  }),
   disk: ({ on, forMs, random }) =>
     pick(random, [
       lasting({ kind: 'disk', on, how: 'hangs' }, forMs, 'the disk of % hung'),

@@ -4,6 +4,7 @@ import { tolerableFaults } from '../under-faults/cluster/search-clusters.ts';
 import { ignoredExpectations } from '../under-faults/warnings.ts';
 import { type AnyOptions, timedFaultsOf } from './options.ts';
 import type { ScriptRun } from './script-run.ts';
+import { hasNodes } from './without-nodes.ts';
 
 /** Collects what the options and the script of a passing test asked for, but its runs did not do. */
 export class Omissions {
@@ -28,7 +29,7 @@ export class Omissions {
     this.#lateAnswers += run.lateAnswers.count;
     this.#lateValues += run.lateValues.count;
     for (const { fault } of run.begunSteps) this.#begun.add(fault);
-    for (const sentence of [...run.withoutEffect, ...run.notAwaited, ...run.skips.warnings])
+    for (const sentence of [...run.withoutEffect, ...run.notAwaited, ...run.skips.warnings, ...run.undecided])
       this.#ofRuns.add(sentence);
   }
 
@@ -40,6 +41,8 @@ export class Omissions {
     ]);
     const why = this.#whyNoRandomFault();
     if (why !== null) sentences.add(`no random fault began in any seed: ${why}`);
+    if (!this.#hasWorkers && !hasNodes(this.#options))
+      sentences.add('nothing ran: pass the option `stateMachine`, or start a worker');
     if (this.#hasWorkers) {
       if (!this.#workersSucceeded)
         sentences.add('no call of a worker succeeded in any run: let the script sleep while they work');
@@ -64,7 +67,7 @@ export class Omissions {
   #whyNoRandomFault(): string | null {
     const { scenario, replicas = 3 } = this.#options;
     const families = timedFaultsOf(this.#options);
-    if (families.length === 0) return null;
+    if (families.length === 0 || !hasNodes(this.#options)) return null;
     if (scenario !== undefined)
       return this.#hasWorkers ? null : 'the timeline of `scenario` replaces `faults`';
     if (tolerableFaults({ families, replicas }).length === 0) return '`wipe` needs at least three replicas';

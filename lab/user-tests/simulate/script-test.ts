@@ -8,6 +8,7 @@ import { KnownHosts } from '../programs/outside/known-hosts.ts';
 import type { RunPlan, Window } from '../programs/planning/plan.ts';
 import type { Survey } from '../programs/planning/planner.ts';
 import { isCombined, Rounds } from '../programs/planning/rounds.ts';
+import { NotSimulated } from '../sandbox/application/refusal.ts';
 import { guardThreads } from '../sandbox/application/thread-environment.ts';
 import { ownLineOf } from '../sandbox/call-site.ts';
 import { watchResources } from '../sandbox/computation.ts';
@@ -27,17 +28,25 @@ import { failoverFaultsOf } from './background.ts';
 import { drawFailoverTimes, FAILOVER_RUNS } from './failovers.ts';
 import { errorOf, type Failure, reproduction, type ScriptFailed } from './failure.ts';
 import { sourceOf } from './faults/drawn-faults.ts';
+import type { Storm } from './faults/storms.ts';
 import { LoadGaps } from './load-gaps.ts';
 import { Omissions } from './omissions.ts';
 import { type AnyOptions, type SimulateReport, workerFaultsOf } from './options.ts';
 import { keeping, NO_SAVINGS, type Savings } from './savings.ts';
 import { type Script, type ScriptCase, ScriptRun, type TestContext } from './script-run.ts';
+import { hasNodes } from './without-nodes.ts';
 
 const RUNS = 10;
 /** A test that `timeMs` ends before this many runs is undecided. */
 const RUNS_MIN = 3;
 /** Shrinking may simulate this many events, and each run counts as `RUN_COST` more. That allows at most 50 runs. */
 const [SHRINK_EVENTS, RUN_COST] = [4_000_000, 80_000];
+
+const RUN_COST_WITHOUT_NODES = 20_000;
+/** Without nodes, one in this many runs with combined faults has aimed ones, and the others have a storm. */
+const AIMED_EVERY = 8;
+const NOT_REPEATABLE =
+  'The run took another course when it was repeated, so `replay` may not reproduce it. A package, or a variable outside the script, keeps state between runs.';
 
 /** The number in a `replay` string of the second survey, which has the savings of the runs that follow. */
 const SECOND_SURVEY = 999_999;
@@ -65,6 +74,8 @@ export class ScriptTest {
   /** The parts that the latest survey did not use. */
   #unused = NO_SAVINGS;
   #failoverTimes: readonly number[] = [];
+  /** The workers of the survey, in a test without nodes. */
+  #peers: Pick<Storm, 'workerIds' | 'serverIds'> | null = null;
   /** See `Properties.reached`. */
   readonly #reached = new Map<string, boolean>();
 
@@ -99,7 +110,10 @@ export class ScriptTest {
       onPassed: (run) => this.#count(run),
       coverage: () => this.#rounds?.coverage ?? null,
     });
-    if (failed !== null) throw this.#explain(this.#replayed === null ? await this.#shrink(failed) : failed);
+    if (failed !== null) {
+      const smallest = this.#replayed === null ? await this.#shrink(failed) : failed;
+      throw this.#explain(smallest, await this.#repeats(smallest));
+    }
     const { html, replay } = this.#options;
     if (html !== undefined) writePage(html, this.#recorded(this.#last as ScriptRun));
     if (this.#budget.isTimed && this.#report.clusters < RUNS_MIN)
@@ -189,8 +203,13 @@ export class ScriptTest {
     const savings = {
       ...this.#unused,
       followers: this.#unused.followers && !isCombined(plan),
-      checkers: true,
+      checkers: hasNodes(this.#options),
     };
+    if (this.#peers !== null && isCombined(plan) && plan.number % AIMED_EVERY !== 0) {
+      const storm = { ...this.#peers, activeMs: toMs, number: plan.number };
+      const aimed = { plan: { ...plan, faults: [] }, surveySeed, surveyMs: toMs - fromMs };
+      return { seed: plan.seed, kept, aimed, savings, storm };
+    }
     const failoverAtMs = this.#failoverTimes[plan.number - FIRST_FAILOVER];
     return {
       seed: plan.seed,
@@ -261,9 +280,13 @@ export class ScriptTest {
       this.#rounds?.cover({ faults: workers.run.faults, calls: workers.run.calls, plan: aimed.plan });
   }
 
-  #learnFrom({ seed, uses, startMs, case: { savings } }: ScriptRun, survey: Survey): void {
+  #learnFrom({ seed, uses, startMs, workers, case: { savings } }: ScriptRun, survey: Survey): void {
+    if (workers?.run.workerKind === 'peer')
+      this.#peers = { workerIds: workers.run.workerIds, serverIds: workers.run.machines.serverIds };
     const { replicas, scenario, previous, commands } = this.#options;
-    const followers = [replicas, scenario, previous, commands].every((option) => option === undefined);
+    const followers =
+      this.#peers === null &&
+      [replicas, scenario, previous, commands].every((option) => option === undefined);
     this.#unused = savings ?? keeping({ followers, coordination: true, checkers: false }, uses);
     this.#failoverTimes =
       failoverFaultsOf(this.#options).length === 0 ? [] : drawFailoverTimes(survey.calls, startMs, seed);
@@ -284,10 +307,13 @@ export class ScriptTest {
       : failed.case;
     const { smallest } = await shrink<readonly number[], ScriptRun>(
       {
-        simplify,
+        simplify: hasNodes(this.#options) ? simplify : simplifyRepeatedly,
         run: (kept) => this.#execute({ ...planned, kept }),
         signatureOf,
-        charge: ({ cluster }) => this.#budget.spend(RUN_COST + cluster.simulation.events),
+        charge: ({ cluster }) =>
+          this.#budget.spend(
+            (hasNodes(this.#options) ? RUN_COST : RUN_COST_WITHOUT_NODES) + cluster.simulation.events,
+          ),
       },
       failed,
       this.#budget,
@@ -295,7 +321,17 @@ export class ScriptTest {
     return smallest;
   }
 
-  #explain(run: ScriptRun): ScriptFailed {
+  /** The packages of a system keep their variables between runs, which can change a run with the same seed. */
+  async #repeats(run: ScriptRun): Promise<boolean> {
+    const hasMessages = (run.workers?.run.machines.messages.length ?? 0) > 0;
+    if ((hasNodes(this.#options) && !hasMessages) || run.failure?.cause instanceof NotSimulated) return true;
+    const again = await this.#execute({ ...run.case, kept: run.begun });
+    const courseOf = ({ failure, cluster, workers }: ScriptRun): string =>
+      `${failure?.message} ${cluster.nowMs} ${workers?.run.machines.messages.length}`;
+    return courseOf(again) === courseOf(run);
+  }
+
+  #explain(run: ScriptRun, repeats: boolean): ScriptFailed {
     const { html } = this.#options;
     const failure = run.failure as Failure;
     const ofWorkers = run.workers?.hasWorkers ? run.workers.describe(failure) : null;
@@ -303,7 +339,12 @@ export class ScriptTest {
       html === undefined
         ? "For a timeline of the run, add `html: 'run.html'`."
         : reportFailure(() => html, this.#recorded(run));
-    const circumstances = { seed: seedOf(run), replay: replayOf(run), note, ofWorkers };
+    const circumstances = {
+      seed: seedOf(run),
+      replay: replayOf(run),
+      note: repeats ? note : `${NOT_REPEATABLE}\n${note}`,
+      ofWorkers,
+    };
     return errorOf({ ...failure, site: failure.site ?? this.#site }, run, circumstances);
   }
 
@@ -345,6 +386,20 @@ function* simplify(failed: ScriptRun): Attempts<readonly number[], ScriptRun> {
   const aimed = failed.begun.filter((id) => sourceOf(id) === 'aimed');
   const fewer = aimed.length > 0 && aimed.length < failed.begun.length ? yield aimed : null;
   yield* fewerFaults(fewer ?? failed, ({ begun }) => begun);
+}
+
+/** A fault of a storm shifts all later messages, so one that seemed to be needed can be spared once others have gone. */
+function* simplifyRepeatedly(failed: ScriptRun): Attempts<readonly number[], ScriptRun> {
+  for (let smallest = failed, before: ScriptRun | null = null; smallest !== before;) {
+    before = smallest;
+    const attempts = fewerFaults(smallest, ({ begun }) => begun);
+    for (let next = attempts.next(); !next.done;) {
+      const run: ScriptRun | null = yield next.value;
+      smallest = run ?? smallest;
+      next = attempts.next(run);
+    }
+    if (smallest.begun.length <= 1) return;
+  }
 }
 
 /** Messages are left out, because they contain the run's values. */

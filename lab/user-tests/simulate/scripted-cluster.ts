@@ -86,6 +86,26 @@ export interface ScriptedCluster<Machine extends AnyStateMachine = Defined, Stat
   eventually(check: (state: State) => unknown, withinMs?: number): Promise<void>;
 }
 
+/** The argument of a script in a test without nodes. Its workers reach each other as `w1.test`, `w2.test` and so on. */
+export interface ScriptedSystem
+  extends Pick<
+    ScriptedCluster<Defined, undefined>,
+    'sleep' | 'inject' | 'always' | 'sometimes' | 'eventually'
+  > {
+  /**
+   * Starts a process on a machine of its own, and returns its id. It starts again after each crash. See docs/reference/sockets.md.
+   *
+   * @param main - A function, or the path or URL of a module. Each start loads that module afresh, and then calls any function that
+   *   it exports as `app` or by default.
+   * @param world - A value that survives every crash.
+   * @throws InvalidOptions
+   */
+  worker<World = undefined>(
+    main: ((self: { readonly id: WorkerId }, context: ApplicationContext<World>) => unknown) | string | URL,
+    world?: World,
+  ): WorkerId;
+}
+
 /** The code of a worker. It has the form of an `app` of `serviceUnderFaults`, and gets a service with the role `client`, without SQL. */
 export type WorkerMain<World = undefined> = (cluster: Service, context: ApplicationContext<World>) => unknown;
 

@@ -51,7 +51,7 @@
       createBrotliDecompress createZstdCompress createZstdDecompress ZipEntry ZipBuffer createZipArchive
 
 - treatment: refused
-  why: The call has an effect outside its simulated process, so an application may not make it.
+  why: The call has an effect outside its simulated process, so an application may make it only on simulated sockets and files.
   replacedFor: application
   names:
     'globalThis': fetch WebSocket localStorage
@@ -71,7 +71,9 @@
       copyFile cp open rename truncate rm rmdir mkdir symlink link unlink chmod lchmod lchown chown utimes lutimes mkdtemp
       mkdtempDisposable mkstemp writeFile appendFile
     'node:http': get request WebSocket
+    'node:http2': connect createServer createSecureServer performServerHandshake
     'node:https': get request
+    'node:dgram': createSocket
     'node:inspector': open
     'node:inspector/promises': open
     'node:net': BoundSocket
@@ -96,7 +98,7 @@
     'crypto.subtle': encrypt sign generateKey wrapKey encapsulateBits encapsulateKey
 
 - treatment: refused
-  why: The effect passes through a refused function, such as the `connect` of a socket.
+  why: The effect passes through a refused or simulated function, such as the `connect` of a socket.
   names:
     'node:buffer': resolveObjectURL
     'node:child_process': ChildProcess
@@ -104,7 +106,6 @@
     'node:cluster': fork
     'node:fs': WriteStream FileWriteStream Utf8Stream
     'node:http': Agent ClientRequest Server createServer globalAgent
-    'node:http2': connect createServer createSecureServer performServerHandshake
     'node:https': Agent globalAgent Server createServer
     'node:inspector': waitForDebugger
     'node:inspector/promises': waitForDebugger
@@ -165,7 +166,7 @@
       globalThis Math Intl Atomics console process global URL AbortSignal Event BroadcastChannel MessageChannel MessagePort
       Performance performance crypto Crypto SubtleCrypto Temporal WebAssembly Navigator navigator
     'node:crypto': webcrypto subtle
-    'node:dgram': createSocket Socket
+    'node:dgram': Socket
     'node:dns': Resolver promises
     'node:dns/promises': Resolver
     'node:fs': promises

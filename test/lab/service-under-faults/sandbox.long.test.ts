@@ -131,7 +131,7 @@ it('real effects are refused with their line before they happen, even if the err
   ];
   for (const effect of effects)
     await expect(storing(() => effect().catch(() => {}))).rejects.toThrow(
-      /\(\) at sandbox.long.test.ts:\d+ cannot run in a simulation/,
+      /(\(\)|:\d+) at sandbox.long.test.ts:\d+ cannot run in a simulation/,
     );
   expect(readdirSync(folder)).toEqual([]);
   expect(onConnection).not.toHaveBeenCalled();

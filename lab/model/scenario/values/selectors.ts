@@ -150,6 +150,11 @@ export function selectsWorkers({ fault }: Pick<TimelineStep, 'fault'>): boolean 
   return itemsIn(fault).some(({ kind }) => kind === 'workers');
 }
 
+/** Whether a step selects by an id or a role that only a node can have. */
+export function selectsNodes({ fault }: Pick<TimelineStep, 'fault'>): boolean {
+  return itemsIn(fault).some(({ kind }) => ['ids', 'leader', 'followers', 'it'].includes(kind));
+}
+
 /** Returns the number of workers that a step needs at least. */
 export function workersNeededBy({ fault }: Pick<TimelineStep, 'fault'>): number {
   return Math.max(0, ...selectorsIn(fault).map(workersNeededFor));

@@ -5,14 +5,20 @@ import { type Call, endOf } from '../calls.ts';
 import type { RunContext } from '../run-context.ts';
 import { describeDeadlock } from './deadlock.ts';
 import { eventsOf, violationOf } from './describe-failure.ts';
+import { renderMessages } from './message-diagram.ts';
 import { relatedCalls } from './related-calls.ts';
 
 /** A browser takes seconds to lay out a longer table. The related calls are always included. */
 const CALLS_MAX = 5000;
 const SIGNS = { ok: '■', failed: '▲', unknown: '✕', running: '…' };
 
-/** Renders the first part of the report: the calls in a column for each instance and worker, with the faults between them. */
+/** Renders the first part of the report: the messages, and the calls in a column for each instance and worker, with the faults between them. */
 export function renderCalls(run: RunContext): string {
+  const messages = renderMessages(run);
+  return messages !== '' && run.calls.length === 0 ? messages : messages + renderTable(run);
+}
+
+function renderTable(run: RunContext): string {
   const related = relatedCalls(run);
   const included = new Set([...related, ...run.calls.slice(0, CALLS_MAX)]);
   /** An event of no instance or worker, such as the fault of a node, spans all columns. */

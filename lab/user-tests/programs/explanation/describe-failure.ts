@@ -7,6 +7,7 @@ import { atLineOf } from '../../sandbox/call-site.ts';
 import { type Call, describeCall } from '../calls.ts';
 import type { Failure, RunContext } from '../run-context.ts';
 import { describeDeadlock } from './deadlock.ts';
+import { describeMessages } from './message-diagram.ts';
 import { relatedCalls } from './related-calls.ts';
 
 const NOTES_MAX = 4;
@@ -39,6 +40,7 @@ export function describeFailure(run: RunContext): string[] {
     ...(deadlock.length === 0 ? [] : [['Deadlock:', ...deadlock].join('\n  ')]),
     faults.length === 0 ? 'No fault is needed.' : ['Faults:', ...faults].join('\n'),
     ...describeNotDone(run),
+    ...describeMessages(run),
     ...(calls.length === 0
       ? []
       : [['Calls, in the order in which they ended:', ...calls, violation].join('\n')]),

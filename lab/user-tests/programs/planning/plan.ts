@@ -4,8 +4,11 @@ import type { FaultName } from '../../search/vocabulary.ts';
 
 export type Edge = 'before' | 'during' | 'after';
 
-/** A particular form of a fault of a request, or the direction in which a clock is set. A stall with `back` comes with that wrong date. */
-export type Variant = RequestVariant | 'ahead' | 'back';
+/**
+ * A particular form of a fault of a request, or the direction in which a clock is set. A stall with `back` comes with that wrong date.
+ * A fault of the links with `from-servers` spares the clients, and a crash that is `brief` ends before any timeout.
+ */
+export type Variant = RequestVariant | 'ahead' | 'back' | 'from-servers' | 'brief';
 
 /** A step of a scenario, before its details are drawn. */
 export interface PlannedFault {

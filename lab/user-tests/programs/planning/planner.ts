@@ -34,6 +34,7 @@ export interface Survey {
 
 const OTHERS_PER_RUN = 3;
 const EDGES: readonly Edge[] = ['before', 'during', 'after'];
+const ONLY_EDGES: Readonly<Partial<Record<Call['role'], Edge>>> = { timer: 'before', step: 'after' };
 /** A run with a pair of faults has this many injections from the list, and half of the runs also have an arbitrary fault. */
 const INJECTIONS_PER_RUN = 2;
 /** A series has this many faults, one after another. Three let a lock pass through three instances and return to the first. */
@@ -257,8 +258,8 @@ export class Planner {
     }
     const edge = kind === 'lost-answer' || isRequestFault(kind) ? 'before' : pick(random, EDGES);
     const site = pick(random, sites);
-    const isTimer = this.#callsBySite.get(site)?.[0]?.role === 'timer';
-    const trigger = this.#aim(random, site, kind === 'late-answer' ? 'after' : isTimer ? 'before' : edge);
+    const [{ role }] = this.#callsBySite.get(site) as [Call];
+    const trigger = this.#aim(random, site, kind === 'late-answer' ? 'after' : (ONLY_EDGES[role] ?? edge));
     return { kind, name: this.#nameFor(random, kind, site), forMs, trigger };
   }
 

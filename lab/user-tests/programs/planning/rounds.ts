@@ -11,6 +11,8 @@ import { SiteFaults } from './site-faults.ts';
 const FIRST_OF_ROUNDS = 1_000_000;
 /** A full round ends with this many runs of combined faults for each window. */
 const COMBINED_PER_ROUND = 8;
+/** Without nodes, a round has more of them, because most are storms. */
+const COMBINED_WITHOUT_NODES = 64;
 
 export const isCombined = ({ number }: RunPlan): boolean => number > 0 && number < FIRST_OF_ROUNDS;
 
@@ -77,9 +79,9 @@ export class Rounds {
   }
 
   get #combinedPerRound(): number {
-    return this.#planners.some(({ targets }) => targets.length > 0)
-      ? COMBINED_PER_ROUND * this.#planners.length
-      : 1;
+    if (this.#planners.every(({ targets }) => targets.length === 0)) return 1;
+    const hasPeers = this.#surveys.some(({ victims }) => victims.includes('peer'));
+    return (hasPeers ? COMBINED_WITHOUT_NODES : COMBINED_PER_ROUND) * this.#planners.length;
   }
 
   /** Call it with each run that has passed, before taking the next plan. */

@@ -28,7 +28,7 @@ export const STALLS: readonly FaultName[] = ['pause', 'blocked-event-loop', 'par
 
 /** Whether a fault may come with a date that is set back, which lets a worker believe in a lease that has expired. */
 export function takesWrongDate(kind: FaultName, wanted: readonly FaultName[], { victim }: Call): boolean {
-  return victim === 'worker' && STALLS.includes(kind) && wanted.includes('clock');
+  return victim !== 'instance' && STALLS.includes(kind) && wanted.includes('clock');
 }
 
 /** These faults have no targets of their own, which would make a round longer. They take a third of the turns of a similar one. */
@@ -79,6 +79,7 @@ const INJECTIONS: Readonly<Record<Call['role'], readonly Injection[]>> = {
     ['crash', 'after'],
   ],
   timer: [],
+  step: [],
 };
 /** A full round adds these at each site where the list above lacks them. They find less, so they share runs. */
 const OTHER_INJECTIONS: readonly Injection[] = [
@@ -123,7 +124,24 @@ const WORKER_INJECTIONS: typeof INJECTIONS = {
     ['crash', 'before'],
     ['partition', 'before'],
   ],
+  step: [
+    ['crash', 'after'],
+    ['crash', 'after', 'brief'],
+    ['pause', 'after'],
+  ],
 };
+/** A fault that begins after a write to a socket also hits that message, unless it is a delay. */
+const MESSAGE_INJECTIONS: readonly Injection[] = [
+  ['partition', 'after', 'from-servers'],
+  ['partition', 'after'],
+  ['reset', 'after'],
+  ['delay', 'after'],
+];
+const OTHER_STEP_INJECTIONS: readonly Injection[] = [
+  ['close', 'after'],
+  ['clock', 'after', 'ahead'],
+  ['clock', 'after', 'back'],
+];
 const OTHER_WORKER_INJECTIONS: readonly Injection[] = [
   ['crash', 'before'],
   ['close', 'before'],
@@ -154,7 +172,7 @@ export function kindsFor(wanted: readonly FaultName[]): FaultName[] {
 export function suits(kind: FaultName, wanted: readonly FaultName[], { role, victim }: Call): boolean {
   if (namesFor(kind, wanted, victim).length === 0) return false;
   if (kind === 'late-answer') return role === 'read' || role === 'write';
-  if (kind === 'lost-answer' && role === 'timer') return false;
+  if (kind === 'lost-answer' && (role === 'timer' || role === 'step')) return false;
   return !isRequestFault(kind) || INJECTIONS[role].some(([one]) => one === kind);
 }
 
@@ -246,8 +264,12 @@ function injectionsAt(
   { role, victim, shape }: Call,
   hasOutcomes: boolean,
 ): [typical: Injection[], others: Injection[]] {
+  if (role === 'step') {
+    const hasLinks = victim === 'peer' && shape.startsWith('message');
+    return [[...WORKER_INJECTIONS.step, ...(hasLinks ? MESSAGE_INJECTIONS : [])], [...OTHER_STEP_INJECTIONS]];
+  }
   const [typical, others] =
-    victim === 'worker'
+    victim !== 'instance'
       ? [
           WORKER_INJECTIONS[role].map(
             (one): Injection =>

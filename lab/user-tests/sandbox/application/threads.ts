@@ -4,6 +4,14 @@ import { currentEnvironment, type TimerClock } from '../environment.ts';
 /** The threads for which Node is loading a module, with real I/O. Their simulation waits meanwhile. */
 export const loadingThreads = new WeakSet<SimulatedThread>();
 
+/** The loading threads whose module has begun something that only the simulation can finish, such as a timer. */
+export const waitingLoaders = new WeakSet<SimulatedThread>();
+
+/** Call it when a thread begins something that takes simulated time. */
+export function noteSimulatedWait(thread: SimulatedThread): void {
+  if (loadingThreads.has(thread)) waitingLoaders.add(thread);
+}
+
 /** Returns the simulated thread of the code that is executing, if it has one. */
 export function currentThread(): SimulatedThread | undefined {
   return (currentEnvironment() as { readonly thread?: SimulatedThread } | undefined)?.thread;

@@ -18,6 +18,7 @@ type Replicas =
   | `${number | 'one' | 'all'} follower${'' | 's'}`
   | `${number | 'one'} random`
   | WorkerId
+  | readonly WorkerId[]
   | `${number | 'one' | 'all'} worker${'' | 's'}`
   | 'minority'
   | 'majority'
@@ -48,7 +49,7 @@ interface Faults {
     | Replicas
     | 'bridge'
     | 'ring'
-    | readonly (readonly ReplicaId[])[]
+    | readonly (readonly (ReplicaId | WorkerId)[])[]
     | On<{ from: Replicas; direction: 'both' | 'outgoing' | 'incoming'; flap: Durations }>
     | { readonly shape: 'bridge' | 'ring'; readonly on?: Replicas; readonly flap?: Durations };
   network: On<{

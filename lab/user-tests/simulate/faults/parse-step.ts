@@ -8,13 +8,14 @@ import { step as stepSchema } from '../../../scenarios/parser/fault-settings.ts'
 import { scenarioOf } from '../../../scenarios/parser/parse.ts';
 import type { World } from '../../../worlds/faults/world.ts';
 import { unsupportedIn } from '../../../worlds/world/subjects/limits.ts';
+import { NEEDS_NODES, needsNodes } from '../without-nodes.ts';
 
 /**
  * Parses the argument of `inject` as the only step of a scenario, and returns its repetitions.
  *
  * @throws InvalidOptions
  */
-export function parseStep(given: unknown, world: World): TimelineStep[] {
+export function parseStep(given: unknown, world: World, hasNodes = true): TimelineStep[] {
   if (!isOptions(given))
     throw new InvalidOptions([
       `inject: expected a step such as { partition: 'leader' }, found ${formatValue(given)}`,
@@ -24,7 +25,11 @@ export function parseStep(given: unknown, world: World): TimelineStep[] {
   const unsupported = data === undefined ? [] : unsupportedIn({ ...data, line: 1 }, 'state machine');
   if (unsupported.length > 0)
     throw new InvalidOptions(unsupported.map((name) => `inject: a script cannot use \`${name}\``));
-  const problems = problemsOf(written, world).filter((one) => data === undefined || !needsEarlierSteps(one));
+  if (!hasNodes && data !== undefined && needsNodes(data))
+    throw new InvalidOptions([`inject: the step ${NEEDS_NODES}. Select workers, as in { crash: 'w1' }`]);
+  const problems = problemsOf(written, hasNodes ? clusterOf(world) : {}).filter(
+    (one) => data === undefined || !needsEarlierSteps(one),
+  );
   if (data === undefined || problems.length > 0) throw new InvalidOptions(problems.map(describeProblem));
   const { everyMs, times, ...step } = data;
   const shortage = step.atMs === 0 && step.when === undefined ? describeMissingWorkers(step, world) : null;
@@ -50,9 +55,12 @@ function plainCopy(step: object): object {
   }
 }
 
-function problemsOf(step: object, { replicas, machineIds }: World): readonly ScenarioProblem[] {
+function clusterOf({ replicas, machineIds }: World): object {
   // The lab's own state machine has versions only with `hooks`.
-  const cluster = { replicas: replicas.length, spares: machineIds.length - replicas.length, hooks: {} };
+  return { replicas: replicas.length, spares: machineIds.length - replicas.length, hooks: {} };
+}
+
+function problemsOf(step: object, cluster: object): readonly ScenarioProblem[] {
   try {
     scenarioOf({ duration: '24h', cluster, timeline: [step] }, 'inject');
     return [];

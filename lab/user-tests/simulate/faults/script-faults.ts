@@ -120,8 +120,8 @@ export class ScriptFaults {
     }
   }
 
-  inject(given: FaultStep): InjectedFault {
-    const steps = parseStep(given, this.#world);
+  inject(given: FaultStep, hasNodes = true): InjectedFault {
+    const steps = parseStep(given, this.#world, hasNodes);
     const [text, site] = [printBriefly(given), captureStack()];
     for (const step of steps) this.#origins.set(step, { name: `the fault ${text}`, site });
     this.#checkers.allowFor(steps);

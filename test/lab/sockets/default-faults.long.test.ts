@@ -1,0 +1,67 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { open, readFile, rename } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { checkHistory, History, registers, simulate } from 'kontiki/lab';
+import { describe, expect, it } from 'vitest';
+import { test } from './modules/register.mjs';
+import { failureOf } from './support.ts';
+
+describe('a replicated register', () => {
+  it.each(['forgets in a crash', 'takes old versions', 'has no quorum', 'does not write back'])(
+    'that %s fails with few faults, and in the same way in another process',
+    async (bug) => {
+      const { message, cause, replay } = await failureOf(test(bug, { seed: 1 }));
+      expect(cause).toMatchObject({ name: 'NotLinearizable' });
+      expect(/\nFaults:\n(.*?)\n\n/s.exec(message)?.[1]?.split('\n').length).toBeLessThanOrEqual(4);
+      const program = fileURLToPath(new URL('modules/register.mjs', import.meta.url));
+      const { stdout } = await promisify(execFile)(process.execPath, [program, bug, replay]);
+      expect(stdout.trim()).toBe(message);
+    },
+  );
+
+  it('without a bug passes a full round', async () => {
+    const report = await test('none', { seed: 1 });
+    expect([report.coverage, report.warnings]).toEqual([1, undefined]);
+  });
+});
+
+describe('a counter that is stored by renaming a new file', () => {
+  const run = (syncs: string[], faults: ['crash' | 'power-cut']) =>
+    simulate({ seed: 1, faults }, async (lab) => {
+      let acknowledged = 0;
+      lab.worker(async (_self, { directory }) => {
+        let count = Number(await readFile(`${directory}/count`, 'utf8').catch(() => 0));
+        assert(count >= acknowledged, 'the counter went back');
+        for (; ; await sleep(1000)) {
+          await using file = await open(`${directory}/new`, 'w');
+          await file.writeFile(String(++count));
+          if (syncs.includes('file')) await file.sync();
+          await rename(`${directory}/new`, `${directory}/count`);
+          await using folder = await open(directory);
+          if (syncs.includes('folder')) await folder.sync();
+          acknowledged = count;
+        }
+      });
+      await lab.sleep(5000);
+    });
+
+  it('survives crashes without a sync', () => run([], ['crash']));
+  it('survives power cuts if the file and the folder are synced', () =>
+    run(['file', 'folder'], ['power-cut']));
+  it.each(['file', 'folder'])('goes back in a power cut if only the %s is synced', (synced) =>
+    expect(run([synced], ['power-cut'])).rejects.toThrow('the counter went back'),
+  );
+});
+
+it('a history that faults have left without an answer is a warning, and no failure', async () => {
+  const { warnings } = await simulate({ seed: 1, faults: ['crash'], runs: 8 }, async (lab) => {
+    const history = new History<{ op: 'read'; key: string }>();
+    lab.worker(() => history.record({ op: 'read', key: 'x' }, () => sleep(900, null)));
+    await lab.sleep(1000);
+    checkHistory(history, registers);
+  });
+  expect(warnings).toContainEqual(expect.stringContaining('a run with faults was undecided'));
+});
