@@ -28,6 +28,7 @@ export interface ArchiveSettings {
 const MOMENT_EVERY_MS = 1000;
 /** A stopped archive has this long to record its last moment. */
 const LAST_ROUND_MS = 3000;
+const LAST_RETRY_MS = 200;
 const WARNING_EVERY_MS = 60_000;
 
 /**
@@ -77,7 +78,7 @@ async function follow(
   const id = found.id ?? Buffer.from(random.bytes(8)).toString('hex');
   const parts = { folder, source, clock, log, group, clusterId, keepMs, signal: stopped.signal, onFailed };
   const follower: Follower = new Follower(parts, { ...found, id });
-  // A round in progress may finish, and one more follows it. So the archive has all that was acknowledged before it was stopped.
+  // A round in progress may finish, and one more must succeed. So the archive has all that was acknowledged before it was stopped.
   const [overdue, timer] = [new AbortController(), new Timer(clock)];
   onAbort(stopped.signal, () => timer.start(follower.hasCaughtUp ? LAST_ROUND_MS : 0, () => overdue.abort()));
   for (let isLast = false; !isLast && !overdue.signal.aborted;) {
@@ -89,6 +90,8 @@ async function follow(
       hasFailed &&= !follower.isCurrent;
     } catch (error) {
       onFailed('record a moment', error);
+      if (isLast) await sleep(clock, LAST_RETRY_MS, overdue.signal);
+      isLast = false;
     }
     await sleep(clock, Math.max(0, beganAt + MOMENT_EVERY_MS - clock.now()), stopped.signal);
   }

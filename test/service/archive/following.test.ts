@@ -339,3 +339,15 @@ it('a deletion that is interrupted at any file shows no damage, and is completed
     expect(seen.flat()).toEqual([]);
     expect([archiver.files('.expired').length, archiver.files('.backup').length]).toEqual([0, 1]);
   }));
+
+it('a stopped archive repeats a last round that has failed', () =>
+  withArchiver(async ({ api, cluster, archiver }) => {
+    const stop = await archiver.start();
+    archiver.isFull = true;
+    await api.put({ id: 'last' });
+    const stopped = stop();
+    await cluster.sleep(500);
+    archiver.isFull = false;
+    await stopped;
+    expect(await archiver.itemsAt()).toEqual([{ id: 'last' }]);
+  }));
