@@ -291,6 +291,7 @@ lab:
     - test/lab/scenario/json-schema.test.ts
     - test/lab/scenario/shipped-scenarios.test.ts
     - test/lab/scenario/values
+    - test/lab/sockets/sockets.test.ts
     - test/lab/under-faults/nondeterminism.test.ts
     - test/lab/workload
     - test/lab/world/simulated/determinism.test.ts
