@@ -12,7 +12,6 @@ Commands:
   demo, list       watch a cluster survive faults, and list built-in scenarios
   run, fuzz        run a fault scenario, or search with random ones
   status, console  show the problems, queues and members, as text or as a page
-  member           add, remove or replace a member
   backup, restore  save a running cluster, and create a new one from that file
   archive, undo    record every second, and take back a mistaken command
   rows, tasks      print or correct your tables, and retry or pause tasks
@@ -22,5 +21,5 @@ Options:
   -V, --version    print the version
   -h, --help       show this help, or after a command, that of the command
 
-\`kontiki help --all\` lists all commands.
+\`kontiki help --all\` lists all commands, such as \`member add\`.
 `;
