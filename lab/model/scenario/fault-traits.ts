@@ -64,10 +64,13 @@ export function describeFeatureFault(fault: FeatureFault): string {
   if (fault.kind === 'restore') return `restore: ${fault.source} on`;
   if (fault.kind === 'delete-directory') return 'deleted directory:';
   if (fault.kind === 'old-volume') return 'old volume:';
-  if (fault.kind === 'program') return `program ${fault.how.replace('-', ' ')}:`;
+  if (fault.kind === 'program') return describeProgramFault(fault.how);
   if (fault.kind === 'deploy') return `deploy: migrations [${fault.migrations.join(', ')}] on`;
   return `${fault.action}:${fault.kind === 'upgrade' ? ` version ${fault.version}` : ''} on`;
 }
+
+const describeProgramFault = (how: string): string =>
+  how === 'is-reset' ? 'reset: the connections of' : `program ${how.replace('-', ' ')}:`;
 
 /** Whether the timeline has a fault of one of these kinds. */
 export function hasFault({ timeline }: Scenario, ...kinds: readonly Fault['kind'][]): boolean {

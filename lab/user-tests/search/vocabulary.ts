@@ -103,7 +103,7 @@ const draws: Readonly<
       lossPerMille: null,
       duplicatePerMille: null,
     } as const;
-    return lasting(fault, forMs, `the messages of % took up to ${formatLength(latency.toMs)}`);
+    return lasting(fault, forMs, `a delay of up to ${formatLength(latency.toMs)} hit the messages of %`);
   },
   reset: ({ on }) => ({
     fault: { kind: 'program', on, how: 'is-reset' },

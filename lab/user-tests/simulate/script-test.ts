@@ -352,7 +352,8 @@ export class ScriptTest {
     const { cluster, faults, failure, withoutEffect, workers } = run;
     const recording = run.recording as RunRecording;
     recording.showCalls(run.calls);
-    if (workers?.hasWorkers) recording.application = { markup: () => workers.markup(), group: 'machine' };
+    const group = hasNodes(this.#options) ? 'machine' : null;
+    if (workers?.hasWorkers) recording.application = { markup: () => workers.markup(), group };
     return asRecordedRun(
       {
         test: 'simulate',

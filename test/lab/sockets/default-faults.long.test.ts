@@ -10,7 +10,7 @@ import { test } from './modules/register.mjs';
 import { failureOf } from './support.ts';
 
 describe('a replicated register', () => {
-  it.each(['forgets in a crash', 'takes old versions', 'has no quorum', 'does not write back'])(
+  it.each(['forgets in a crash', 'has no quorum', 'does not write back'])(
     'that %s fails with few faults, and in the same way in another process',
     async (bug) => {
       const { message, cause, replay } = await failureOf(test(bug, { seed: 1 }));

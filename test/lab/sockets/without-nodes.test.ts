@@ -5,7 +5,7 @@ import net from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type FaultStep, parseScenario, simulate } from 'kontiki/lab';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { temporaryFolder } from '../../support/folders.ts';
 import { between, failureOf, nothing } from './support.ts';
 
@@ -35,19 +35,13 @@ it('partitions and delays apply between the workers, also from a scenario file',
     0, 2, 0,
   ]);
   expect(await roundTrips({}, { at: '1500ms', partition: [['w1'], ['w2']], for: '3s' })).toEqual([0, 3, 0]);
-  const scenario = parseScenario(
-    'duration: 20s\ntimeline:\n  - { at: 1500ms, partition: w1, for: 3s }',
-    'cut.yaml',
-  );
+  const scenario = parseScenario('duration: 20s\ntimeline:\n  - { at: 1500ms, partition: w1, for: 3s }');
   expect(await roundTrips({ scenario })).toEqual([0, 3, 0]);
 });
 
 it('all that needs nodes is refused', async () => {
   const needs = 'needs nodes, which start only with the option `stateMachine`';
-  const scenario = parseScenario(
-    'duration: 20s\ntimeline:\n  - { at: 1s, crash: leader, for: 1s }',
-    'a.yaml',
-  );
+  const scenario = parseScenario('duration: 20s\ntimeline:\n  - { at: 1s, crash: leader, for: 1s }');
   const { message } = await failureOf(
     simulate({ replicas: 3, faults: ['wipe'], scenario } as never, async () => {}),
   );
@@ -60,6 +54,15 @@ it('all that needs nodes is refused', async () => {
   ];
   for (const script of scripts)
     await expect(simulate(ONCE, async (lab) => script(lab))).rejects.toThrow(needs);
+});
+
+it('the script cannot connect to a worker', async () => {
+  const lookup = vi.fn();
+  const test = simulate(ONCE, async (lab) =>
+    net.connect({ host: `${lab.worker(echoServer)}.test`, port: 7000, lookup }),
+  );
+  await expect(test).rejects.toThrow('the script cannot connect to w1.test: make the call in a worker');
+  expect(lookup).not.toHaveBeenCalled();
 });
 
 it('a socket error without a listener names the worker', async () => {
@@ -88,4 +91,5 @@ it('a failure shows the messages, and says so if the run does not repeat', async
   expect(message).toMatch(/w2 → w1 {2}<b>\n.*w1 → w2 {2}</);
   expect(message).not.toContain('another course');
   expect(readFileSync(html, 'utf8')).toMatch(/A sequence diagram of the messages.*&lt;b&gt;/s);
+  expect(readFileSync(html, 'utf8')).not.toContain('Raft, in the group');
 });

@@ -72,6 +72,13 @@ ${withoutClusterMarkup(result)}
 ${renderOmissions(result)}
 </main>`;
   const { timeline, operationLines, blocks } = buildPageData(result, recording);
+  if (recording.application?.group === null)
+    return `<main>
+${heading}
+${renderViolation(result, timeline)}
+<p>To reproduce: <code>${escapeHtml(again)}</code></p>
+${renderOmissions(result)}${recording.application.markup()}
+</main>`;
   return `<main>
 ${heading}
 ${renderViolation(result, timeline)}

@@ -38,8 +38,8 @@ export class RunRecording {
   operations: readonly Operation[] = [];
   /** The calls to a user's state machine, or null if the run has none. */
   calls: readonly ShownCall[] | null = null;
-  /** For a user's application: the HTML that precedes the timeline, and the group that the timeline shows. */
-  application: { markup(): string; readonly group: string } | null = null;
+  /** For a user's application: the HTML that precedes the timeline, and the group that the timeline shows, or null without nodes. */
+  application: { markup(): string; readonly group: string | null } | null = null;
   describeOperation = (operation: Operation): string =>
     `client ${operation.client} ${describeCall(operation)}${describeEnding(operation)}`;
 

@@ -233,7 +233,9 @@ export class Planner {
 
   /** Returns the faults that may take a turn of `kind` at a time, and so hit any process. */
   #namesAtTime(kind: FaultName): FaultName[] {
-    return this.#survey.victims.flatMap((victim) => namesFor(kind, this.#wanted, victim));
+    // Without nodes, only a request has an answer to lose.
+    const victims = this.#survey.victims.filter((victim) => victim !== 'peer' || kind !== 'lost-answer');
+    return victims.flatMap((victim) => namesFor(kind, this.#wanted, victim));
   }
 
   #sitesFor(kind: FaultName): string[] {

@@ -5,6 +5,8 @@
  */
 
 import { createRequire, type ResolveHookSync, registerHooks } from 'node:module';
+// A test runner's fake timers replace only the globals.
+import { clearInterval, setInterval } from 'node:timers';
 import { pathToFileURL } from 'node:url';
 import type { SimulatedThread } from '../../../worlds/world/simulated/service/thread.ts';
 import { OWN_FOLDERS } from '../call-site.ts';

@@ -56,8 +56,8 @@ export function drawStorm(
         : random.integer(0, untilMs);
     const name = pick(random, names);
     const drawShiftMs = (): number => pick(random, [-1, 1]) * random.integer(1000, 30_000);
-    const { fault } = drawFault(name, { ...drawVictims(random, name, storm), forMs, random, drawShiftMs });
-    steps.push({ atMs: atMs % untilMs, forMs, fault });
+    const drawn = drawFault(name, { ...drawVictims(random, name, storm), forMs, random, drawShiftMs });
+    steps.push({ atMs: atMs % untilMs, forMs: drawn.forMs, fault: drawn.fault });
   }
   return steps.sort((a, b) => a.atMs - b.atMs).map((step, at) => ({ ...step, line: at + 1 }));
 }

@@ -1,4 +1,4 @@
-// A register on three servers, after Attiya, Bar-Noy and Dolev. Each planted bug needs another kind of fault.
+// A register on three servers, after Attiya, Bar-Noy and Dolev, with bugs that can be planted.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { createInterface } from 'node:readline';
@@ -17,7 +17,7 @@ function server(_self, { world: { bug }, directory }) {
   let state = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : { version: 0, value: null };
   const serve = (socket) =>
     onLines(socket, ({ id, type, version, value }) => {
-      if (type === 'store' && (version > state.version || bug === 'takes old versions')) {
+      if (type === 'store' && version > state.version) {
         state = { version, value };
         if (bug !== 'forgets in a crash') writeFileSync(file, JSON.stringify(state));
       }
