@@ -68,7 +68,7 @@ const ownTestSettings: Readonly<Record<string, RegExp>> = {
     /^(deletes-logs|hooks|persistence|slices|sizes|segment|limits\.request-weight|failover\.(without-leases|cuts-reported))(\.|$)/,
   network: /^(regions|tcp\.(stalled-clients|buffer|frame|queue|client-connections|handshake-timeout))$/,
   workload:
-    /^(kind|reads-at|writes-at|quiet|bursts|long-queries|calls|coordination|definition|placement|service|patient|until|tenants|callers|queues)(\.|$)/,
+    /^(kind|reads-at|writes-at|quiet|bursts|long-queries|calls|coordination|definition|placement|service|patient|until|tenants|callers|queues|archive)(\.|$)/,
   expect: /^(stale-read|snapshot-resumed|memory-bounded|telemetry|refusals-have-causes|events-at-most)$/,
 };
 
