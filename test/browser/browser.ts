@@ -4,8 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core';
 import { afterAll, expect, it } from 'vitest';
 
-const names = ['chromium', 'chromium-browser', 'google-chrome'];
-const executable = findChromium();
+const executable = findProgram(['chromium', 'chromium-browser', 'google-chrome']);
 let running: Promise<Browser> | null = null;
 
 /** Opens a local HTML file, or the address of a test's own server. Anything after `#` becomes the URL fragment. */
@@ -71,7 +70,7 @@ async function close(): Promise<void> {
   await browser?.close();
 }
 
-function findChromium(): string | null {
+export function findProgram(names: readonly string[]): string | null {
   const folders = (process.env.PATH ?? '').split(delimiter);
   const candidates = names.flatMap((name) => folders.map((folder) => join(folder, name)));
   return candidates.find((path) => canRun(path)) ?? null;

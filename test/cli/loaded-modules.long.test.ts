@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
+import manifest from '../../package.json' with { type: 'json' };
 import { temporaryFolder } from '../support/folders.ts';
 import { modulesIn, runRecordingLoads } from '../support/loaded-files.ts';
 
@@ -17,15 +18,32 @@ function record(...args: string[]): { output: string; loaded: string[] } {
 const ofLab = (loaded: string[]): string[] =>
   loaded.filter((path) => /^(cli\/)?lab\//.test(path) && !/^cli\/lab\/\w+\/commands\.js$/.test(path));
 
+const ofConsole = (loaded: string[]): string[] =>
+  loaded.filter((path) => path.startsWith('cli/operate/console/') && !path.endsWith('/commands.js'));
+
 it.each([
   ['status', 'cli/operate/cluster/status.js'],
   ['kv put key value', 'cli/operate/coordination/kv.js'],
-])('`kontiki %s` loads no replica, and nothing of the lab', (command, module) => {
+])('`kontiki %s` loads no replica, and nothing of the lab or the console', (command, module) => {
   const { output, loaded } = record(pathOf('cli/main.js'), ...command.split(' '));
   expect(output).toContain('--endpoints');
   expect(loaded).toContain(module);
   expect(loaded).not.toContain('src/node/raft-node.js');
   expect(ofLab(loaded)).toEqual([]);
+  expect(ofConsole(loaded)).toEqual([]);
+});
+
+it('only `kontiki console` loads the console, and no entry point of the library does', () => {
+  expect(ofConsole(record(pathOf('cli/main.js'), 'console').loaded)).toContain('cli/operate/console/desk.js');
+  const imports = Object.values(manifest.exports)
+    .flatMap((target) =>
+      typeof target === 'string' ? [] : `import '${new URL(`../${target.default}`, dist)}';`,
+    )
+    .join('');
+  const { output, loaded } = record('--input-type=module', '--eval', imports);
+  expect(output).toBe('');
+  expect(loaded).toContain('src/node/raft-node.js');
+  expect(ofConsole(loaded)).toEqual([]);
 });
 
 it.each(['cli/operate', 'bundle'])(

@@ -111,6 +111,7 @@ function asPage(fileName: string, title: string, packages: readonly string[]): P
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">
 <title>${title}</title>
+<link rel="icon" href="data:,">
 ${notices.join('\n')}
 <body>
 <script>${script}</script>

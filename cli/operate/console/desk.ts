@@ -137,7 +137,8 @@ export class Desk implements AsyncDisposable {
     const failure = failureOf(asInput(error), 'console');
     if (failure !== null)
       return {
-        message: failure.message,
+        // A message can also begin with a name, which must keep its case.
+        message: failure.message.replace(/^(?=(the|this|that|no) )./, (first) => first.toUpperCase()),
         advice: failure.code === 'KONTIKI_INVALID_INPUT' ? null : failure.advice,
       };
     this.#context.output.note(...String(Object(error).stack ?? error).split('\n'));

@@ -61,7 +61,7 @@ export interface Snapshot {
   readonly health: 'healthy' | 'degraded' | 'unavailable';
   readonly clusterId: string | null;
   readonly problems: readonly Advised[];
-  readonly attention: readonly Advised[];
+  readonly attention: readonly (Advised & { readonly tasks: Pick<TaskQuery, 'queue' | 'state'> | null })[];
   readonly notes: readonly Advised[];
   readonly groups: readonly GroupLine[];
   readonly queues: readonly QueueStatus[];

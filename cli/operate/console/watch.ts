@@ -5,8 +5,8 @@ import { secretsIn } from '../../../src/transport/tcp/tls/secret.ts';
 import type { ArgumentsOf } from '../../command.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
 import type { GroupView } from '../cluster/cluster-view.ts';
-import type { ConnectionOptions } from '../cluster/connection.ts';
-import { needsAttention, queueSourceOf } from '../cluster/diagnosis/queue-findings.ts';
+import type { ConnectionOptions, ResolvedConnection } from '../cluster/connection.ts';
+import { type Note, needsAttention, queueNotes, queueSourceOf } from '../cluster/diagnosis/queue-findings.ts';
 import { formatBytes } from '../cluster/formats.ts';
 import { shellWord } from '../cluster/output.ts';
 import {
@@ -76,7 +76,10 @@ export class Watch implements AsyncDisposable {
   }
 
   get store(): StoreInspector {
-    this.#store ??= new StoreInspector({ ...this.context, connection: this.#connectionTo(undefined) });
+    this.#store ??= new StoreInspector({
+      ...this.context,
+      connection: forReads(this.#connectionTo(undefined)),
+    });
     return this.#store;
   }
 
@@ -127,7 +130,7 @@ export class Watch implements AsyncDisposable {
     return {
       ...{ dateMs, verdict, health, clusterId, problems, queues, archives, callers, calls },
       subject: report.isService ? 'service' : 'cluster',
-      attention: notes.filter(needsAttention),
+      attention: notes.filter(needsAttention).map((note) => ({ ...note, tasks: tasksOf(note, queues) })),
       notes: notes.filter((note) => !needsAttention(note)),
       groups: groups.map((group, at) => lineOf(group, sampled[at] as Samples)),
       failingTimers: timers[0] ?? null,
@@ -172,8 +175,8 @@ export class Watch implements AsyncDisposable {
       own.samples.map((one) => ({ ...one, member: `${groups[at]?.group} ${one.member}` })),
     );
     const traffic = trafficBetween(this.#samples, samples);
-    const isMeasured = samples.some(({ member, boot }) =>
-      this.#samples.some((one) => one.member === member && one.boot === boot),
+    const isMeasured = samples.some(({ member, boot, timeMs }) =>
+      this.#samples.some((one) => one.member === member && one.boot === boot && one.timeMs < timeMs),
     );
     const backlogs = queues.flatMap(({ name, waiting, running, dead }) =>
       Object.entries({ waiting, running, dead }).map(
@@ -219,18 +222,34 @@ export class Watch implements AsyncDisposable {
   }
 
   #inspectorOf(group: string | undefined): Inspector {
-    return this.#inspectors.getOrInsertComputed(group ?? '', () => {
-      const { requestTimeoutMs = STATUS_TIMEOUT_MS, ...connection } = this.#connectionTo(group);
-      return new Inspector({ ...this.context, connection: { ...connection, requestTimeoutMs } });
-    });
+    const connection = forReads(this.#connectionTo(group));
+    return this.#inspectors.getOrInsertComputed(
+      JSON.stringify([connection.group, connection.clusterId]),
+      () => new Inspector({ ...this.context, connection }),
+    );
   }
 
   /** The connection is pinned to the cluster that the page shows, so that an action reaches no other. */
-  #connectionTo(group: string | undefined): ConnectionOptions {
+  #connectionTo(group: string | undefined): ResolvedConnection {
     const clusterId = this.#report?.groups.find((one) => one.group === group)?.reference?.clusterId;
     const inService = this.#service?.groups.find((one) => one.group === group);
     return { ...this.context.connection, ...(clusterId && { clusterId }), ...inService };
   }
+}
+
+/** A page repeats its reads, so they give up as soon as `kontiki status` does. */
+function forReads(connection: ResolvedConnection): ResolvedConnection {
+  return { ...connection, requestTimeoutMs: connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS };
+}
+
+/** Returns the list of tasks that a note is about. */
+function tasksOf(
+  { kind, message }: Note,
+  queues: StatusReport['queues'],
+): Snapshot['attention'][number]['tasks'] {
+  const queue = queues.find((one) => queueNotes(one).some((note) => message.includes(note.message)));
+  const state = { 'tasks-dead': 'dead', 'tasks-hung': 'running' }[kind] ?? 'waiting';
+  return queue === undefined ? null : { queue: queue.name, state };
 }
 
 function seriesOf(traffic: Traffic): (readonly [string, number])[] {

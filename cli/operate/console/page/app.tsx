@@ -34,6 +34,7 @@ function Console({ view, parameters }: Address) {
   const views = VIEWS.filter(({ applies }) => snapshot !== undefined && applies(snapshot));
   const current = views.find(({ name }) => name === view) ?? VIEWS[0];
   const { View } = current;
+  useEffect(() => void scrollTo(0, 0), [current]);
   const verdict = failure ? 'unknown' : snapshot?.verdict;
   useEffect(() => {
     document.title = [current.title, verdict, 'Kontiki console'].filter(Boolean).join(' · ');

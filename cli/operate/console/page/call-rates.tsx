@@ -53,8 +53,12 @@ function Rates({ snapshot: { calls, unmeasured, queues } }: { snapshot: Snapshot
   const rateOf = ({ outcomes }: CallLine): number =>
     Object.values(outcomes).reduce((sum, one) => sum + one.perSecond, 0);
   const peak = Math.max(1, ...calls.map(rateOf));
-  const kindOf = ({ kind, name }: CallLine): string =>
-    queues.some((one) => one.name === name) ? `${kind} of a queue's workers` : kind;
+  const isOwn = ({ name }: CallLine): boolean =>
+    !name.startsWith('#') && !queues.some((one) => one.name === name);
+  const kindOf = (line: CallLine): string => {
+    if (isOwn(line) || line.name === '#undeclared') return line.kind;
+    return `${line.kind} of ${line.name === '#lease' ? 'leases' : "the queue's workers"}`;
+  };
   const columnOf = ([outcome, title]: [string, string]): Column<CallLine> => ({
     title,
     kind: 'number',
@@ -78,9 +82,7 @@ function Rates({ snapshot: { calls, unmeasured, queues } }: { snapshot: Snapshot
         <Notice key={one.message} tone="info" {...one} />
       ))}
       <Table
-        lines={calls.toSorted(
-          (a, b) => Number(a.name[0] === '#') - Number(b.name[0] === '#') || a.name.localeCompare(b.name),
-        )}
+        lines={calls.toSorted((a, b) => Number(isOwn(b)) - Number(isOwn(a)) || a.name.localeCompare(b.name))}
         keyOf={({ kind, name }) => `${kind} ${name}`}
         empty="No member reports a call."
         columns={[

@@ -59,8 +59,8 @@ export function Chart(props: Props) {
                 <path d="M0 1h16" stroke-width="2" stroke-dasharray={DASHES[at]?.join(' ')} />
               </svg>
             )}
-            <b>{values[name] === undefined ? '–' : formatRate(values[name])}</b>
-            {[unit, label].filter(Boolean).join(' ')}
+            <b>{values[name] === undefined ? 'n/a' : formatRate(values[name])}</b>
+            {[values[name] !== undefined && unit, label].filter(Boolean).join(' ')}
           </span>
         ))}
       </figcaption>
@@ -104,7 +104,8 @@ function optionsOf(
     axes: [
       {
         ...axis,
-        size: 22,
+        size: 24,
+        gap: 8,
         space: 80,
         grid: { show: false },
         values: (_, all, __, ___, step) => all.map((one) => timeOf(one, step)),

@@ -63,5 +63,7 @@ export function Data({ snapshot, parameters }: { snapshot: Snapshot; parameters:
 }
 
 function sizeOf({ kind, isQueue, rows, bytes }: TableDescription): string {
-  return `${kind === 'cell' ? 'cell' : formatCounted(rows, isQueue ? 'task' : 'row')}, ${formatBytes(bytes)}`;
+  return kind === 'cell'
+    ? 'a cell'
+    : `${formatCounted(rows, isQueue ? 'task' : 'row')}, ${formatBytes(bytes)}`;
 }

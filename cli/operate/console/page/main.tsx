@@ -22,11 +22,6 @@ sheet.replaceSync(colours + chartStyle + style);
 document.adoptedStyleSheets = [sheet];
 
 const ICON = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16" fill="#2b7fc5"><circle cx="8" cy="4" r="3.5"/><circle cx="3.5" cy="12" r="3.5"/><circle cx="12.5" cy="12" r="3.5"/></svg>`;
-document.head.append(
-  Object.assign(document.createElement('link'), {
-    rel: 'icon',
-    href: `data:image/svg+xml,${encodeURIComponent(ICON)}`,
-  }),
-);
+document.querySelector('link')?.setAttribute('href', `data:image/svg+xml,${encodeURIComponent(ICON)}`);
 
 render(<App />, document.body.appendChild(Object.assign(document.createElement('div'), { id: 'root' })));

@@ -5,6 +5,9 @@ import { Card, Mark, Table } from './parts.tsx';
 /** One server, with its replica in each group of a service. */
 type Replicas = readonly (MemberLine & { readonly group: string })[];
 
+/** The longer names do not fit into a circle. */
+const SHORT_ROLES: Record<string, string> = { 'pre-candidate': 'candidate', 'not a member': 'outside' };
+
 export function Members({ groups }: { groups: readonly GroupLine[] }) {
   const all = groups.flatMap(({ group, members }) => members.map((member) => ({ ...member, group })));
   const servers: Replicas[] = [...Map.groupBy(all, ({ id }) => id).values()];
@@ -72,7 +75,7 @@ function memoryOf(replicas: Replicas, hasGroups: boolean) {
 export function Bar({ share }: { share: number }) {
   return (
     <span class="bar" aria-hidden="true">
-      <span style={{ width: `${Math.min(100, share * 100)}%` }} />
+      <span style={{ width: `${Math.min(100, Math.ceil(share * 50) * 2)}%` }} />
     </span>
   );
 }
@@ -99,7 +102,7 @@ function Ring({ group, leader, members, isNamed }: GroupLine & { isNamed: boolea
   const radius = Math.min(29, 165 / members.length);
   const places = members.map((member, at) => {
     const [angle, distance] = [(2 * Math.PI * at) / members.length, members.length === 1 ? 0 : 86 - radius];
-    return { ...member, x: 90 + distance * Math.sin(angle), y: 90 - distance * Math.cos(angle) };
+    return { ...member, x: 90 - distance * Math.sin(angle), y: 90 - distance * Math.cos(angle) };
   });
   const hub = places.find(({ id, isUp }) => id === leader && isUp);
   const [top, bottom] = [
@@ -125,7 +128,7 @@ function Ring({ group, leader, members, isNamed }: GroupLine & { isNamed: boolea
             <text class="id" y="-1">
               {id.length > 6 ? `…${id.slice(-5)}` : id}
             </text>
-            <text y="12">{role}</text>
+            <text y="12">{SHORT_ROLES[role] ?? role}</text>
           </g>
         ))}
       </svg>

@@ -1,6 +1,7 @@
 import { formatCounted } from '../../../../src/tooling/quantities.ts';
 import { formatAge } from '../../cluster/ages.ts';
 import type { Snapshot } from '../protocol.ts';
+import { linkTo } from './address.ts';
 import { Chart } from './chart.tsx';
 import { Members } from './members.tsx';
 import { formatTime } from './numbers.ts';
@@ -29,7 +30,9 @@ export function Overview({ snapshot }: { snapshot: Snapshot }) {
           <Notice key={one.message} tone="bad" {...one} />
         ))}
         {attention.map((one) => (
-          <Notice key={one.message} tone="warn" {...one} />
+          <Notice key={one.message} tone="warn" {...one}>
+            {one.tasks && <a href={linkTo('queues', { ...one.tasks })}>Show the tasks</a>}
+          </Notice>
         ))}
       </section>
       <Members groups={groups} />
@@ -75,7 +78,7 @@ function Traffic({ snapshot: { points, elections, unmeasured, groups } }: { snap
         <Chart title="Writes" unit="per second" series={[{ name: 'writes', colour: 'strong' }]} {...shared} />
         <Chart title="Reads" unit="per second" series={[{ name: 'reads', colour: 'good' }]} {...shared} />
         <Chart
-          title="Failures"
+          title="Failures and refusals"
           unit="per second"
           series={[{ name: 'failures', colour: 'bad' }]}
           {...shared}

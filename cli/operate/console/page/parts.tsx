@@ -1,6 +1,7 @@
 // The elements that all views share.
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { printable } from '../../../../src/platform/printable.ts';
 import { formatCounted } from '../../../../src/tooling/quantities.ts';
 import type { Advised, Page, Progress, Value } from '../protocol.ts';
 import { currentAddress, linkWith } from './address.ts';
@@ -38,21 +39,19 @@ export function Mark({ tone, children }: Parent & { tone: Tone }) {
   );
 }
 
-/** Shows the parts in backticks as code. */
+/** Shows the commands and options in backticks as code. Any other backtick can be part of a user's text, and so stays. */
 export function Prose({ text }: { text: string }) {
-  const sentence = /^[a-z]+ /.test(text) ? text[0]?.toUpperCase() + text.slice(1) : text;
-  return (
-    <>{sentence.split(/`([^`]+)`/).map((part, at) => (at % 2 === 1 ? <code key={at}>{part}</code> : part))}</>
-  );
+  const parts = text.split(/`((?:kontiki |--)[^`]+|timeoutMs)`/);
+  return <>{parts.map((part, at) => (at % 2 === 1 ? <code key={at}>{part}</code> : part))}</>;
 }
 
-export function Notice({ tone, message, advice }: Advised & { tone: Tone }) {
+export function Notice({ tone, message, advice, children }: Advised & Parent & { tone: Tone }) {
   return (
     <div class={`notice ${tone}`}>
       <Icon tone={tone} />
       <div>
         <p>
-          <Prose text={message} />
+          <Prose text={message} /> {children}
         </p>
         {advice && (
           <p class="faint">
@@ -79,7 +78,7 @@ export function Card({ title, aside, children }: Parent & { title: string; aside
 export interface Column<Line> {
   readonly title: string;
   readonly cell: (line: Line) => ComponentChildren;
-  readonly kind?: 'number' | 'wide' | 'actions';
+  readonly kind?: 'number' | 'brief' | 'wide' | 'actions';
 }
 
 /** On a narrow screen, each line becomes a block in which the cells show their titles. */
@@ -110,7 +109,7 @@ export function Table<Line>(props: {
               {columns.map(({ title, kind, cell }, at) => (
                 <td key={at} class={kind}>
                   <span class="title">{title}</span>
-                  {cell(line) ?? <span class="faint">–</span>}
+                  {cell(line) ?? <span class="none faint">–</span>}
                 </td>
               ))}
             </tr>
@@ -262,6 +261,7 @@ export function Json({ value }: { value: Value }) {
   );
 }
 
+/** A command with control characters cannot be copied, because a terminal would act on them. */
 export function Command({ text }: { text: string }) {
   const [isCopied, setCopied] = useState(false);
   return (
@@ -272,6 +272,7 @@ export function Command({ text }: { text: string }) {
         <button
           type="button"
           class="small"
+          disabled={printable(text) !== text}
           onClick={() =>
             navigator.clipboard.writeText(text).then(
               () => setCopied(true),

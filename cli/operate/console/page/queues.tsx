@@ -15,7 +15,7 @@ import { Chart } from './chart.tsx';
 import { Card, Loaded, Mark, Notice, Table } from './parts.tsx';
 import { Tasks } from './tasks.tsx';
 
-const WORKERS_SHOWN = 8;
+const LINES_SHOWN = 4;
 
 export function Queues({ snapshot, parameters }: { snapshot: Snapshot; parameters: Parameters }) {
   const { queues, cannot } = snapshot;
@@ -27,16 +27,16 @@ export function Queues({ snapshot, parameters }: { snapshot: Snapshot; parameter
     <>
       <h1 class="unseen">Queues</h1>
       {cannot.act && <Notice tone="info" {...cannot.act} />}
+      {queue === undefined && <Notice tone="warn" message={missing} advice={null} />}
       {queues.length > 0 && (
-        <Card title="Queues">
-          <QueueTable queues={queues} current={queue?.name} />
-        </Card>
+        <div class="pair uneven">
+          <Card title="Queues">
+            <QueueTable queues={queues} current={queue?.name} />
+          </Card>
+          {queue && <Backlog key={queue.name} {...{ snapshot, queue }} onAction={setAction} />}
+        </div>
       )}
-      {queue === undefined ? (
-        <Notice tone="warn" message={missing} advice={null} />
-      ) : (
-        <Queue key={queue.name} {...{ snapshot, queue, parameters }} onAction={setAction} />
-      )}
+      {queue && <Queue key={queue.name} {...{ snapshot, queue, parameters }} onAction={setAction} />}
       {action && <ActionDialog action={action} refusal={cannot.act} onClose={() => setAction(null)} />}
     </>
   );
@@ -68,7 +68,7 @@ export function QueueTable({
       keyOf={({ name }) => name}
       columns={[
         { title: 'Queue', cell: linkOf },
-        { title: 'State', kind: 'wide', cell: stateOf },
+        { title: 'State', kind: 'brief', cell: stateOf },
         { title: 'Waiting', kind: 'number', cell: ({ waiting }) => formatCount(waiting) },
         { title: 'Running', kind: 'number', cell: ({ running }) => formatCount(running) },
         { title: 'Dead', kind: 'number', cell: deadOf },
@@ -92,18 +92,19 @@ function stateOf({ isPaused, pausedGroups, lacksWorker, hungWorkers, waiting, ru
   if (lacksWorker) return <Mark tone="warn">needs a worker</Mark>;
   if (hungWorkers) return <Mark tone="warn">{formatCounted(hungWorkers, 'hung worker')}</Mark>;
   if (pausedGroups) return <Mark tone="info">{formatCounted(pausedGroups, 'paused group')}</Mark>;
-  return waiting + running === 0 ? 'idle' : 'active';
+  if (running > 0) return 'working';
+  return waiting > 0 ? 'waiting' : 'empty';
 }
 
-function Queue(props: {
+function Backlog({
+  snapshot,
+  queue: { name, isPaused },
+  onAction,
+}: {
   snapshot: Snapshot;
   queue: QueueStatus;
-  parameters: Parameters;
   onAction: OnAction;
 }) {
-  const { snapshot, queue, onAction } = props;
-  const { name, isPaused } = queue;
-  const details = useRead('queue', { queue: name });
   const series = Object.entries({ waiting: 'strong', running: 'good', dead: 'bad' }).map(
     ([label, colour]) => ({
       name: `${label} ${name}`,
@@ -119,32 +120,56 @@ function Queue(props: {
     />
   );
   return (
+    <Card title={`Backlog of ${name}`} aside={button}>
+      <Chart title="" series={series} points={snapshot.points} elections={snapshot.elections} />
+    </Card>
+  );
+}
+
+function Queue(props: {
+  snapshot: Snapshot;
+  queue: QueueStatus;
+  parameters: Parameters;
+  onAction: OnAction;
+}) {
+  const { snapshot, queue, onAction } = props;
+  const details = useRead('queue', { queue: queue.name });
+  return (
     <>
-      <div class="pair">
-        <Card title={`Backlog of ${name}`} aside={button}>
-          <Chart
-            title=""
-            series={series}
-            points={snapshot.points}
-            elections={snapshot.elections}
-            height={170}
-          />
-        </Card>
-        <Card title="Workers">
+      <div class="pair uneven">
+        <Card title={`Workers of ${queue.name}`}>
           <Loaded known={details}>{({ workerList }) => <Workers {...workerList} />}</Loaded>
+        </Card>
+        <Card title="Busiest and paused groups">
+          <Loaded known={details}>
+            {({ groups }) => (
+              <Groups {...groups} queue={queue.name} onAction={snapshot.cannot.read ? null : onAction} />
+            )}
+          </Loaded>
         </Card>
       </div>
       <Tasks {...props} />
-      {details.result && (
-        <Groups {...details.result.groups} queue={name} onAction={snapshot.cannot.read ? null : onAction} />
-      )}
     </>
   );
 }
 
-function Workers({ workers, count, dateMs }: WorkerList) {
+/** Returns the first lines of a list, and the footer that shows the others. */
+function useShortList<Line>(lines: readonly Line[], total: number, noun: string) {
   const [showsAll, setShowsAll] = useState(false);
-  const shown = showsAll ? workers : workers.slice(0, WORKERS_SHOWN);
+  const shown = showsAll ? lines : lines.slice(0, LINES_SHOWN);
+  const footer = lines.length > LINES_SHOWN && (
+    <div class="pager">
+      <span class="faint">{`${formatCount(shown.length)} of ${formatCounted(total, noun)}`}</span>
+      <button type="button" class="small" onClick={() => setShowsAll(!showsAll)}>
+        {showsAll ? 'Show fewer' : 'Show more'}
+      </button>
+    </div>
+  );
+  return { shown, footer };
+}
+
+function Workers({ workers, count, dateMs }: WorkerList) {
+  const { shown, footer } = useShortList(workers, count, 'worker');
   const busyOf = ({ busySince, isHung }: WorkerSummary) => {
     const age = busySince === null ? null : formatAge(dateMs - busySince);
     return isHung ? <Mark tone="warn">hung for {age}</Mark> : age;
@@ -179,14 +204,7 @@ function Workers({ workers, count, dateMs }: WorkerList) {
           { title: 'Longest task', kind: 'number', cell: busyOf },
         ]}
       />
-      {count > WORKERS_SHOWN && (
-        <div class="pager">
-          <span class="faint">{`${formatCount(shown.length)} of ${formatCounted(count, 'worker')}`}</span>
-          <button type="button" onClick={() => setShowsAll(!showsAll)}>
-            {showsAll ? 'Show fewer' : 'Show more'}
-          </button>
-        </div>
-      )}
+      {footer}
     </>
   );
 }
@@ -199,15 +217,17 @@ function Groups({
   queue,
   onAction,
 }: BusyGroups & { queue: string; onAction: OnAction | null }) {
-  const lines = [...busiest, ...paused.filter(({ group }) => !busiest.some((one) => one.group === group))];
-  if (lines.length === 0) return null;
+  // Without the grant to read, all groups have the same name.
+  const lines = [
+    ...paused,
+    ...busiest.filter(({ group, isPaused }) => !isPaused || !paused.some((one) => one.group === group)),
+  ];
+  const { shown, footer } = useShortList(lines, lines.length, 'listed group');
   return (
-    <Card
-      title="Busiest and paused groups"
-      aside={!isExact && <span class="faint">Groups with few tasks may be missing</span>}
-    >
+    <>
       <Table
-        lines={lines}
+        lines={shown}
+        empty="No group has waiting tasks."
         keyOf={(line) => (onAction ? line.group : lines.indexOf(line))}
         columns={[
           {
@@ -238,6 +258,8 @@ function Groups({
           },
         ]}
       />
-    </Card>
+      {footer}
+      {!isExact && <small>Groups with few tasks may be missing.</small>}
+    </>
   );
 }

@@ -30,8 +30,22 @@ export function Tasks(props: {
         <Notice tone="info" {...snapshot.cannot.read} />
       </Card>
     );
+  const buttons = queue.dead > 0 && (state ?? 'dead') === 'dead' && (
+    <div class="buttons">
+      <ActionButton
+        action={{ action: 'retry', ...selection }}
+        label={`Retry ${suffix} dead`}
+        onAction={onAction}
+      />
+      <ActionButton
+        action={{ action: 'delete', ...selection }}
+        label={`Delete ${suffix} dead`}
+        onAction={onAction}
+      />
+    </div>
+  );
   return (
-    <Card title="Tasks">
+    <Card title={`Tasks of ${queue.name}`} aside={buttons}>
       <div class="toolbar">
         <nav class="segments" aria-label="State">
           <a href={linkWith({ state: undefined })} aria-current={state === undefined}>
@@ -45,20 +59,6 @@ export function Tasks(props: {
         </nav>
         <Filters fields={FILTERS} />
       </div>
-      {queue.dead > 0 && (state ?? 'dead') === 'dead' && (
-        <div class="buttons">
-          <ActionButton
-            action={{ action: 'retry', ...selection }}
-            label={`Retry ${suffix} dead tasks`}
-            onAction={onAction}
-          />
-          <ActionButton
-            action={{ action: 'delete', ...selection }}
-            label={`Delete ${suffix} dead tasks`}
-            onAction={onAction}
-          />
-        </div>
-      )}
       <TaskList query={{ ...selection, state, after }} onAction={onAction} />
     </Card>
   );
