@@ -102,6 +102,7 @@ export class PastAudit {
   async #checkHistory(request: HistoryRequest): Promise<void> {
     const [verdicts, rows] = [this.#verdicts, this.#rows];
     const { table, key, since = -Infinity, until = Infinity } = request;
+    const hasOneRow = key !== undefined || table === 'lastCall';
     const entries: HistoryEntry[] = [];
     let gaps = 0;
     for await (const found of historyOf(await this.#past(), request))
@@ -117,7 +118,7 @@ export class PastAudit {
         index,
         date,
         ...rows.authors.get(index),
-        change: key && changesOf(index)[0],
+        change: hasOneRow ? changesOf(index)[0] : undefined,
       }));
     // Without a key, the history also lists the entries that have written a table without a change. A command changes `lastCall` at least.
     const isIdleWrite = ({ index, handler }: HistoryEntry): boolean =>
