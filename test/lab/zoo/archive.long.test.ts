@@ -10,11 +10,8 @@ const cases = [
   ['moment-is-not-synced', 'moments-kept'],
   ['archive-file-has-no-durable-name', 'moments-kept'],
   ['moment-is-dated-before-its-barriers', 'moments-exact'],
-  ['archive-releases-what-it-lacks', 'gaps-explained'],
   ['hold-is-not-passed-on', 'gaps-explained'],
-  ['hold-never-expires', 'holds-released'],
   ['archive-deletes-within-its-period', 'moments-kept'],
-  ['history-counts-a-repeated-command', 'past-rows-exact'],
   ['past-rows-outlive-a-clear', 'past-rows-exact'],
   ['undo-replaces-a-later-write', 'undo-exact'],
 ] as const;

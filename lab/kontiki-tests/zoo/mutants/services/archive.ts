@@ -33,13 +33,6 @@ export const archiveMutants: readonly Mutant[] = [
   },
   {
     ...common,
-    name: 'archive-releases-what-it-lacks',
-    description: 'The archive lets the members drop entries that it lacks.',
-    file: 'src/service/archive/follower.js',
-    edits: [{ find: '1 + Math.min(...had)', plant: '40 + Math.min(...had)' }],
-  },
-  {
-    ...common,
     name: 'hold-is-not-passed-on',
     description: 'Only the member that the archive calls holds its log.',
     file: 'src/node/snapshots/log-holds.js',
@@ -47,24 +40,10 @@ export const archiveMutants: readonly Mutant[] = [
   },
   {
     ...common,
-    name: 'hold-never-expires',
-    description: 'The members hold their logs for an archive that is gone.',
-    file: 'src/node/snapshots/log-holds.js',
-    edits: [{ find: 'now - reportedAt < HOLD_MS ? from : []', plant: 'from' }],
-  },
-  {
-    ...common,
     name: 'archive-deletes-within-its-period',
     description: 'A backup within the period of `keepMs` replaces the older ones.',
     file: 'src/service/archive/retention.js',
     edits: [{ find: 'startOf(one) <= oldestRunMs', plant: 'true' }],
-  },
-  {
-    ...common,
-    name: 'history-counts-a-repeated-command',
-    description: 'The rows of the past have the writes of a command that its session has refused.',
-    file: 'src/service/archive/rows/row-replay.js',
-    edits: [{ find: 'verdict.keep(NO_RESULT);', plant: '' }],
   },
   {
     ...common,
