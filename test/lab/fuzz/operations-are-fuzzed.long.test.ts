@@ -208,7 +208,8 @@ it('each operation of an archive, of its readers and of an undo is drawn', async
     return start.apply(this, args);
   });
   await expectDrawn(
-    ['archive', 'archive', 'archive'],
+    // Only a service has its groups listed, and few scenarios have one.
+    Array(18).fill('archive'),
     [...watch({ LogSource, Catalogue, RowReplay, FollowedRows }), 'markLog', 'readLog', 'check-undo', 'undo'],
   );
 });
