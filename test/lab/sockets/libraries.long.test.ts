@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { appendFileSync, readFileSync } from 'node:fs';
 import http from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import axios from 'axios';
@@ -206,4 +207,29 @@ describe("the faults of requests reach a provider's library", () => {
     });
     await expect(test).rejects.toThrow('charged twice');
   });
+});
+
+it('the instances of a service reach each other over HTTP, and keep their files through faults', async () => {
+  const answers = new Set<string>();
+  await serviceUnderFaults({
+    runs: 2,
+    html: false,
+    check: nothing,
+    async app({ id, kv }, { directory, signal }) {
+      appendFileSync(`${directory}/starts`, id);
+      const server = express()
+        .get('/', (_request, response) =>
+          response.send(readFileSync(`${directory}/starts`, 'utf8').slice(0, 2)),
+        )
+        .listen(3000);
+      for (; !signal.aborted; await sleep(5000)) {
+        await kv.put(id, 'up');
+        const asked = axios('http://n1.test:3000', { timeout: 1000, proxy: false });
+        await asked.then(({ data }) => answers.add(data), nothing);
+      }
+      server.close();
+    },
+    faults: ['crash', 'deploy'],
+  });
+  expect([...answers]).toEqual(['n1']);
 });
