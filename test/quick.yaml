@@ -268,6 +268,7 @@ cli:
     - test/cli/failure-output.test.ts
     - test/cli/lab/starting
     - test/cli/operate/cluster
+    - test/cli/operate/console/server.test.ts
     - test/cli/operate/coordination
     - test/cli/operate/offline/offline.test.ts
     - test/cli/program.test.ts

@@ -19,6 +19,7 @@ beforeAll(() => {
 
 it('the package has at most 1,200 files', () => {
   expect(files).toEqual(expect.arrayContaining(['dist/bundle/index.js', 'docs/playground.html']));
+  expect(files).toContain('dist/bundle/console.html');
   expect(files.length).toBeLessThanOrEqual(1_200);
 });
 
