@@ -29,7 +29,10 @@ export class ArchiveFolder {
     { signal, onWait }: { readonly signal: AbortSignal; onWait(): void },
   ): Promise<ArchiveFolder | null> {
     await disk.makeDirectory(path);
-    await disk.syncDirectory(dirname(path));
+    // A crash may have followed the folder's creation. If the parent is unreadable, someone else has created the folder.
+    await disk.syncDirectory(dirname(path)).catch((error: unknown) => {
+      if (codeOf(error) !== 'EACCES') throw error;
+    });
     refuseOtherContents(path, await disk.list(path));
     while (!signal.aborted) {
       const lock = await disk.lock(path).catch((error: unknown) => {

@@ -351,3 +351,15 @@ it('a stopped archive repeats a last round that has failed', () =>
     await stopped;
     expect(await archiver.itemsAt()).toEqual([{ id: 'last' }]);
   }));
+
+it('its folder may be in one that it cannot read', () =>
+  withArchiver(async ({ api, archiver }) => {
+    archiver.disk.syncDirectory = async (path) => {
+      if (path !== archiver.folder) throw Object.assign(new Error('permission denied'), { code: 'EACCES' });
+    };
+    const stop = await archiver.start();
+    await putAll(api, items(3));
+    await archiver.moment();
+    await stop();
+    expect(await archiver.itemsAt()).toEqual(items(3));
+  }));
