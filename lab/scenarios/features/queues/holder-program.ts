@@ -78,7 +78,7 @@ export class HolderProgram {
       process.target,
       process.thread,
       { isHealed: () => shared.healed.aborted, isClusterLost: shared.isClusterLost },
-      (call, answer) => this.#onProposal(call, answer),
+      (call) => this.#onProposal(call),
     );
     this.#random = process.thread.random.stream('program');
   }
@@ -152,11 +152,12 @@ export class HolderProgram {
     return conduct.isClosing;
   }
 
-  #onProposal([, name, input]: Envelope, answer: Promise<unknown>): void {
-    if (!name.startsWith(`${QUEUE}/`)) return;
+  /** Returns the listener for the failure of a round. */
+  #onProposal([, name, input]: Envelope): ((error: unknown) => void) | undefined {
+    if (!name.startsWith(`${QUEUE}/`)) return undefined;
     const conduct = this.#conduct;
     conduct?.onRound(input as Round);
-    answer.catch((error: unknown) => error instanceof OutcomeUnknown && conduct?.onRoundUnanswered());
+    return (error) => error instanceof OutcomeUnknown && conduct?.onRoundUnanswered();
   }
 
   async #attempt(task: Task<Job>, conduct: WorkerConduct): Promise<void> {

@@ -30,7 +30,7 @@ export function unreliableTarget(
   inner: CallTarget,
   { clock, random: parent }: SimulatedThread,
   { isHealed, isClusterLost }: { isHealed(): boolean; isClusterLost(): boolean },
-  onProposal: (call: Envelope, answer: Promise<unknown>) => void,
+  onProposal: (call: Envelope) => ((error: unknown) => void) | undefined,
 ): CallTarget {
   const random = parent.stream('answers');
   const perMille = pick(random, [0, 30, 150]);
@@ -67,8 +67,10 @@ export function unreliableTarget(
       return inner.clusterId;
     },
     propose(call, options) {
+      // The observer comes first, because sending reads signals, which can reveal that a lease has ended.
+      const onError = onProposal(call as unknown as Envelope);
       const answer = propose(call, options);
-      onProposal(call as unknown as Envelope, answer);
+      if (onError !== undefined) answer.catch(onError);
       return answer;
     },
     read: (call, options) => inner.read(call, options),
