@@ -161,13 +161,23 @@ export class Catalogue {
   }
 
   async #isLatest({ name, head }: HeadedFile): Promise<boolean> {
-    const successor = this.#successors.get(name);
+    const successor = this.#successors.get(name) ?? this.#headAfterExpired(name);
     const isReplaced = successor !== undefined && clusterOf(successor) !== clusterOf(head);
     for (const [other, later] of this.heads) {
       if (other <= name || (isReplaced && (later === null || clusterOf(later) !== clusterOf(head)))) continue;
       if ((later?.previous?.file ?? name) !== name || !(await this.isUnfinished(other))) return false;
     }
     return true;
+  }
+
+  /**
+   * The first files of a new cluster expire, while those of the former cluster stay. Returns the head that now follows a file, unless it
+   * shows that the former cluster may have had a later file, which is lost.
+   */
+  #headAfterExpired(name: string): Head | undefined {
+    const [, next] = this.heads.entries().find(([other]) => other > name) ?? [];
+    if (!next?.previous) return undefined;
+    return next.gap !== 'groups-changed' || next.previous.file === name ? next : undefined;
   }
 }
 

@@ -175,8 +175,8 @@ async function unavailable(
   const nearest = [before?.to, after?.from].flatMap((date) =>
     date === undefined ? [] : `--at ${dateText(date)}`,
   );
-  const cause = after?.gap ?? (damage.length === 0 ? null : 'damage');
-  const why = cause === 'damage' ? damage.join(', and ') : cause && GAP_CAUSES[cause];
+  const cause = after?.gap ?? (damage.length === 0 && before === undefined ? null : 'damage');
+  const why = (cause === 'damage' && damage.join(', and ')) || (cause && GAP_CAUSES[cause]);
   const wanted = at === Number.MAX_SAFE_INTEGER ? 'its latest moment' : dateText(at);
   return new RecoveryRefused(
     cause === 'damage' ? 'damaged' : 'wrong-options',
