@@ -1,7 +1,7 @@
 import { backoffMs } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
 
-const RETRY = { fromMs: 1000, toMs: 60_000 };
+export const RETRY = { fromMs: 1000, toMs: 60_000 };
 
 /** Runs long work beside the moments, one piece at a time, and pauses after a failure. */
 export class Chore {

@@ -1,13 +1,15 @@
 import { type ArchiveReport, FOLDER_LENGTH_MAX } from '../../common/admin/archive-protocol.ts';
 import { AdminRefused } from '../../common/admin/errors.ts';
 import { BackupFailed } from '../../common/errors.ts';
+import { backoffMs } from '../../platform/backoff.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { codeOf } from '../../platform/thrown-value.ts';
 import type { ClusterId, GroupId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import { areOf, type Barriers, takeBarriers } from './barriers.ts';
-import { Chore } from './chore.ts';
+import { Chore, RETRY } from './chore.ts';
 import type { ArchiveFolder } from './folder.ts';
-import { type Base, clusterOf, type GapCause, type Moment } from './format.ts';
+import { type Base, clusterOf, expiredName, type GapCause, type Moment } from './format.ts';
 import type { LogSource } from './log-source.ts';
 import { MomentClock } from './moment-clock.ts';
 import { beginSeries, whyNewBackup } from './new-series.ts';
@@ -58,6 +60,8 @@ export class Follower {
   #current: Place | null;
   /** The next series, from the beginning of its backup to its first moment. It has no place until the backup is verified. */
   #next: { readonly barriers: Barriers; place: Place | null } | null = null;
+  /** The latest backup whose entries the members had dropped, and how many did so in a row. Null once a series has begun. */
+  #abandoned: { readonly base: Base; readonly count: number; readonly retryAt: number } | null = null;
   #caughtUpAt: number;
   #pin: ClusterId | undefined;
   /** The `runMs` of the first moment of the next series that can replace older ones. */
@@ -172,13 +176,34 @@ export class Follower {
     const recorded = await this.#recorder.record(place, { ...time, indexes }, read);
     if (isNext) this.#next = null;
     if (typeof recorded === 'string') {
-      if (isNext) this.#parts.log.warn(`The members no longer have the entries after ${place.base.backup}.`);
+      if (isNext) this.#abandon(place.base);
       else this.#endSeries(recorded === 'dropped' ? 'fell-behind' : 'log-replaced');
       return false;
     }
     if (isNext) this.#pruneRunMs = Math.min(this.#pruneRunMs, time.runMs);
+    if (isNext) this.#abandoned = null;
     this.#current = recorded;
     return true;
+  }
+
+  /** Members that are short of space can drop the entries after every backup, so the next one waits for longer each time. */
+  #abandon(base: Base): void {
+    const { clock, log } = this.#parts;
+    const count = this.#abandoned?.count ?? 0;
+    const retryAt = clock.now() + (count === 0 ? 0 : backoffMs(RETRY, count));
+    this.#abandoned = { base, count: count + 1, retryAt };
+    log.warn(`The members no longer have the entries after ${base.backup}. Check their free space.`);
+  }
+
+  /** An abandoned backup has no moment. Without a new series, `prune` would never replace it, and such backups would fill the disk. */
+  async #expireAbandoned(verified: Base): Promise<void> {
+    const { folder, keepMs, onFailed } = this.#parts;
+    const base = this.#abandoned?.base;
+    if (base === undefined || keepMs === undefined || clusterOf(base) !== clusterOf(verified)) return;
+    await folder.disk
+      .rename(folder.pathOf(base.backup), folder.pathOf(expiredName(base.backup)))
+      .catch((error: unknown) => codeOf(error) === 'ENOENT' || onFailed('delete old files', error));
+    this.#pruneRunMs = Number.NEGATIVE_INFINITY;
   }
 
   #endSeries(cause: GapCause, why = GAP_CAUSES[cause]): void {
@@ -190,8 +215,8 @@ export class Follower {
   }
 
   #backUpIfDue(barriers: Barriers, takenAt: number): void {
-    const { folder, source, log, signal } = this.#parts;
-    if (!this.#backups.isReady || this.#next?.place) return;
+    const { folder, source, clock, log, signal } = this.#parts;
+    if (!this.#backups.isReady || this.#next?.place || clock.now() < (this.#abandoned?.retryAt ?? 0)) return;
     const why =
       this.#current === null ? 'it has none to continue' : whyNewBackup(this.#current, barriers, takenAt);
     this.#next = null;
@@ -206,7 +231,8 @@ export class Follower {
     this.#next = next;
     log.info(`The archive takes a backup, because ${why}.`);
     this.#backups.start(
-      beginSeries(folder, source, { ...barriers, takenAt }, signal).then((place) => {
+      beginSeries(folder, source, { ...barriers, takenAt }, signal).then(async (place) => {
+        await this.#expireAbandoned(place.base);
         next.place = place;
         log.info(
           `Wrote and verified ${folder.pathOf(place.base.backup)}, with ${place.base.backupBytes} bytes.`,

@@ -16,7 +16,8 @@ export function whyNewBackup({ base, ends, bytes }: Place, { marks }: Barriers, 
     return "the state machine's environment, such as the version of SQLite, has changed";
   if (bytes > Math.max(backupBytes, sizes.archiveFileBytes)) return 'the entries outweigh the last one';
   const hasEntries = groups.some(({ index }, at) => ends[at]?.index !== index);
-  return hasEntries && now - takenAt >= DAY_MS ? 'the last one is a day old' : null;
+  // A backup that was dated by a clock far ahead must not put off the daily ones.
+  return hasEntries && Math.abs(now - takenAt) >= DAY_MS ? 'the last one is a day old' : null;
 }
 
 /** Takes and verifies the backup of a new series, and returns the place at its end. Nothing remains if this fails. */
