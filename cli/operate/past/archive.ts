@@ -29,10 +29,7 @@ export function archiveCommand(args: ArgumentsOf<typeof archive>, env: CliEnviro
   return interruptible(env, async (signal) => {
     try {
       const problems = args.folder === '' ? ['expected the path of a folder'] : [];
-      const keepMs =
-        args.keep === undefined ? undefined : durationOption('--keep', args.keep, problems, PERIOD_MS_MAX);
-      if (keepMs === 0)
-        problems.push('--keep: expected a duration greater than 0. Without --keep, nothing is deleted');
+      const keepMs = args.keep === undefined ? undefined : keepOption(args.keep, problems);
       const { overridden: _, ...connection } = await resolveConnection(args, env, problems, true);
       if (problems.length > 0) throw new InvalidInput(...problems);
       await runArchive({
@@ -55,4 +52,14 @@ export function archiveCommand(args: ArgumentsOf<typeof archive>, env: CliEnviro
       return exitCode.machineFailed;
     }
   });
+}
+
+function keepOption(text: string, problems: string[]): number {
+  const keepMs = durationOption('--keep', text, problems, PERIOD_MS_MAX);
+  if (keepMs === 0)
+    problems.push('--keep: expected a duration greater than 0. Without --keep, nothing is deleted');
+  // rclone writes months as 3M, and a period of three minutes would delete almost the whole archive.
+  if (/\d\s*M\s*$/.test(text))
+    problems.push('--keep: M is ambiguous. Write months as days, such as 90d, and minutes as m');
+  return keepMs;
 }

@@ -81,15 +81,19 @@ async function follow(
   // A round in progress may finish, and one more must succeed. So the archive has all that was acknowledged before it was stopped.
   const [overdue, timer] = [new AbortController(), new Timer(clock)];
   onAbort(stopped.signal, () => timer.start(follower.hasCaughtUp ? LAST_ROUND_MS : 0, () => overdue.abort()));
-  for (let isLast = false; !isLast && !overdue.signal.aborted;) {
+  let isLast = false;
+  let lastFailure: unknown = null;
+  while (!isLast && !overdue.signal.aborted) {
     isLast = stopped.signal.aborted;
     const beganAt = clock.now();
     try {
       await follower.round(overdue.signal);
+      lastFailure = null;
       if (hasFailed && follower.isCurrent) log.info('The archive is up to date again.');
       hasFailed &&= !follower.isCurrent;
     } catch (error) {
       onFailed('record a moment', error);
+      lastFailure = error;
       if (isLast) await sleep(clock, LAST_RETRY_MS, overdue.signal);
       isLast = false;
     }
@@ -99,6 +103,12 @@ async function follow(
   stopListening();
   await follower.close();
   if (refusal !== null) throw refusal;
+  if (!isLast && follower.hasCaughtUp) log.warn(withoutLastMoment(lastFailure));
+}
+
+function withoutLastMoment(failure: unknown): string {
+  const why = failure === null ? `it took over ${LAST_ROUND_MS / 1000} s` : messageOf(failure);
+  return `The archive stops without a last moment, and may lack the latest writes: ${why}`;
 }
 
 /** Whether only an operator can remove the cause. */
