@@ -63,7 +63,11 @@ function withinDates({ series }: DefinitionPast, since: number, until: number): 
   const dates = series.map(({ files }) => files.map(({ head }) => head.date));
   const first = dates.findIndex((own) => own.some((date) => date >= since));
   const last = dates.findLastIndex((own) => own.some((date) => date <= until));
-  return series.slice(Math.max(0, (first < 0 ? series.length : first) - 1), Math.max(first, last + 1) + 1);
+  // A crash can leave a series without a moment, so the one with the previous moment need not be the neighbour.
+  const previous = series.at(first)?.files[0].head.previous?.file;
+  const earlier = series.findIndex(({ files }) => files.some(({ name }) => name === previous));
+  const neighbour = Math.max(0, (first < 0 ? series.length : first) - 1);
+  return series.slice(earlier < 0 ? neighbour : earlier, Math.max(first, last + 1) + 1);
 }
 
 function countsOf(writes: readonly RowWrite[]): TableCounts[] {

@@ -6,6 +6,7 @@ import { DATES_TABLE } from '../../../definition/replica/writes/dated-timers.ts'
 import type { Encoded } from '../../../definition/tables/row-writer.ts';
 import type { ClusterId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
+import { RecoveryRefused } from '../../../storage/errors.ts';
 import type { Series } from '../catalogue.ts';
 import { type DatedEffect, type DefinitionPast, effectsIn, positionOf } from './effects.ts';
 import { FollowedRows, type RowChange } from './followed-rows.ts';
@@ -34,10 +35,14 @@ export async function planUndo(whole: DefinitionPast, index: Index): Promise<Und
   const groupIn = ({ base }: Series): Series['base']['groups'][number] | undefined =>
     base.groups[positionOf(base, whole.group)];
   const precedes = (series: Series): boolean => (groupIn(series)?.index ?? index) < index;
-  // Two series can have an entry, and the earlier one has its exact date. Only a damaged or unfinished one makes a third matter.
-  const candidates = whole.series.filter(precedes).slice(-2).reverse();
+  const candidates = candidatesAmong(whole.series.filter(precedes));
+  let damage: RecoveryRefused | null = null;
   for (const series of candidates) {
-    const effect = await findEffect({ ...whole, series: [series] }, index);
+    const effect = await findEffect({ ...whole, series: [series] }, index).catch((error: unknown) => {
+      if (!(error instanceof RecoveryRefused)) throw error;
+      damage = error;
+      return 'missing' as const;
+    });
     if (effect === 'missing') continue;
     if (effect === null)
       throw new InvalidOptions([`entry ${index} has run no handler, and so has changed no row`]);
@@ -52,10 +57,24 @@ export async function planUndo(whole: DefinitionPast, index: Index): Promise<Und
       events: effect.changes.filter(isEvent).map(([stream]) => stream),
     };
   }
+  if (damage !== null) throw damage;
   const why = candidates.length === 0 ? 'precedes its first backup' : 'is not recorded yet, or lies in a gap';
   throw new InvalidOptions([
     `the archive lacks entry ${index}, which ${why}. \`kontiki history\` lists the entries`,
   ]);
+}
+
+/**
+ * Returns the series that may have an entry, of those whose backups precede it. The last one overlaps that of its previous moment, which
+ * comes first because it has the entry's exact date. After a gap the members may have reused the index, so the last one comes first.
+ */
+function candidatesAmong(all: readonly Series[]): Series[] {
+  const last = all.at(-1);
+  if (last === undefined) return [];
+  const { previous, gap } = last.files[0].head;
+  const earlier = all.find(({ files }) => files.some(({ name }) => name === previous?.file)) ?? all.at(-2);
+  if (earlier === undefined) return [last];
+  return gap === null ? [earlier, last] : [last, earlier];
 }
 
 async function findEffect(past: DefinitionPast, index: Index): Promise<DatedEffect | null | 'missing'> {
