@@ -93,8 +93,16 @@ export class PastAudit {
         laterIndex !== null &&
         laterIndex > (last ?? index) &&
         (rows.rowAt(laterIndex, row) === undefined || rows.authors.get(laterIndex)?.handler !== 'change');
+      // An undo can return a row to a later entry that has written the same value.
+      const isRewritten =
+        last !== undefined &&
+        isReturned &&
+        laterIndex !== null &&
+        rows.authors.get(laterIndex)?.handler !== '#undo' &&
+        rows.rowAt(laterIndex, row) === row.after;
       const what = `the last entry after ${index} that has written a row of ${row.table}`;
-      if (!isIdleWrite) verdicts.requireEqual('undo-exact', what, laterIndex, isReturned ? null : last);
+      if (!isIdleWrite && !isRewritten)
+        verdicts.requireEqual('undo-exact', what, laterIndex, isReturned ? null : last);
     }
     return plan;
   }

@@ -96,9 +96,10 @@ async function rowsOf(past: DefinitionPast, mistake: DatedEffect): Promise<UndoP
     if (!isInternal(table)) keys.getOrInsertComputed(table, () => new Set()).add(key);
   const followed = new FollowedRows((table, key) => [key, ''].some((one) => keys.get(table)?.has(one)));
   const tables = new Map<string, Map<string, PlannedRow>>();
+  const rewrites = new Map<PlannedRow, Index[]>();
   let isAfter = false;
   const take = (effect: DatedEffect): void => {
-    if (isAfter) for (const write of effect.writes) markLater(tables.get(write.table), write, effect);
+    if (isAfter) markLater(tables, effect, rewrites);
     else if (effect.index < mistake.index) followed.apply(effect.writes);
     else {
       isAfter = true;
@@ -114,16 +115,39 @@ async function rowsOf(past: DefinitionPast, mistake: DatedEffect): Promise<UndoP
   return tables;
 }
 
-/** An undo of a later entry makes a row the mistaken entry's again, so that several mistakes can be undone from the last one back. */
+/**
+ * An undo of a later entry makes a row the mistaken entry's again, so that several mistakes can be undone from the last one back.
+ *
+ * @param rewrites - The later entries that have given a row the mistaken value too, and were not undone. An undo returns it to the last one.
+ */
 function markLater(
-  rows: Map<string, PlannedRow> | undefined,
-  write: RowWrite,
-  { index, name }: DatedEffect,
+  tables: UndoPlan['tables'],
+  effect: DatedEffect,
+  rewrites: Map<PlannedRow, Index[]>,
 ): void {
-  const written = write.key === '' ? rows?.values() : [rows?.get(write.key) ?? []].flat();
-  const row: Encoded | undefined = write.row || undefined;
-  for (const planned of written ?? [])
-    planned.laterIndex = parseEntryName(name).handler === UNDO && row === planned.after ? null : index;
+  const written = finalValuesOf(tables, effect.writes);
+  const isUndo = written.size > 0 && parseEntryName(effect.name).handler === UNDO;
+  for (const [row, value] of written) {
+    const owner = rewrites.get(row)?.at(-1) ?? null;
+    const isReturned = value === row.after;
+    if (isUndo && !isReturned && row.laterIndex === owner) rewrites.get(row)?.pop();
+    if (!isUndo && isReturned) rewrites.getOrInsert(row, []).push(effect.index);
+    row.laterIndex = isUndo && isReturned ? owner : effect.index;
+  }
+}
+
+/** Returns the planned rows that an entry has written, with the values that it has left them. */
+function finalValuesOf(
+  tables: UndoPlan['tables'],
+  writes: readonly RowWrite[],
+): Map<PlannedRow, Encoded | undefined> {
+  const values = new Map<PlannedRow, Encoded | undefined>();
+  for (const { table, key, row } of writes) {
+    const rows = tables.get(table);
+    const written = key === '' ? rows?.values() : [rows?.get(key) ?? []].flat();
+    for (const planned of written ?? []) values.set(planned, row || undefined);
+  }
+  return values;
 }
 
 function timersOf({ changes, writes }: DatedEffect): string[] {

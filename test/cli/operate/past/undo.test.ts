@@ -164,6 +164,16 @@ it('several mistakes are undone from the last one back, and an undo can be undon
     expect(await api.items()).toEqual([{ id: 1, price: 2 }]);
   }));
 
+it('the undo of a third entry does not hide that a later one has written the same value', () =>
+  withArchive(async ({ api, lastIndex, preview, undo }) => {
+    const indexes = [];
+    for (const price of [1, 2, 3, 2, 4]) indexes.push(await api.put({ id: 1, price }).then(lastIndex));
+    expect((await undo(indexes[4])).code).toBe(0);
+    expect((await preview(indexes[1])).out).toContain(`entry ${indexes[3]} has written it since`);
+    for (const at of [3, 2, 1]) expect((await undo(indexes[at])).code).toBe(0);
+    expect(await api.items()).toEqual([{ id: 1, price: 1 }]);
+  }));
+
 it('an undo continues after an interruption, and leaves the idempotency records alone', () =>
   withArchive(async ({ api, cluster, lastIndex, operator, archiver, preview }) => {
     await api.mistake({ put: items(1200) });
