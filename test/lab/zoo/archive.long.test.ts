@@ -11,6 +11,7 @@ const cases = [
   ['archive-file-has-no-durable-name', 'moments-kept'],
   ['moment-is-dated-before-its-barriers', 'moments-exact'],
   ['hold-is-not-passed-on', 'gaps-explained'],
+  ['hold-never-expires', 'holds-released'],
   ['archive-deletes-within-its-period', 'moments-kept'],
   ['past-rows-outlive-a-clear', 'past-rows-exact'],
   ['undo-replaces-a-later-write', 'undo-exact'],

@@ -36,6 +36,7 @@ const cases = [
   ['stop-ends-a-later-attempt', 1, 'stops-obeyed', /which is over, has answered/],
   ['operator-ends-later-leases', 1, 'stops-obeyed', /has ended the leases .* in place of/],
   ['failed-task-keeps-its-start', 1, 'tasks-shown', /with the start/],
+  ['revoked-lease-lasts', 1, 'fence-holds', /has outlasted its revocation/],
 ] as const;
 
 /** These mutants show only in a scenario with that setting. */

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Envelope, originOf } from '../../../../src/definition/base/envelope.ts';
 import type { TaskRow } from '../../../../src/definition/declaration/task-row.ts';
 import type { EndedLeases, LeaseBatch } from '../../../../src/definition/protocol/admin.ts';
+import { LEASE_CALL, type LeaseCall } from '../../../../src/definition/protocol/leases.ts';
 import type { Report, Round, RoundAnswer } from '../../../../src/definition/protocol/queues.ts';
 import { LEASES_TABLE, type LeaseRow } from '../../../../src/definition/replica/leases/lease-table.ts';
 import type { Database } from '../../../../src/definition/tables/database.ts';
@@ -124,7 +125,9 @@ export class QueueHistory {
       if (cause.request.action === 'end-leases')
         this.#applyLeaseBatch(cause.request, outcome[1] as EndedLeases, leases);
       else applyOperator(setting, cause.request, outcome[1]);
-    } else if (cause.kind === 'command') this.#applyCommand(setting, cause.call, outcome[1]);
+    } else if (cause.kind === 'command' && cause.call[1] === LEASE_CALL)
+      this.#checkRevocation(cause.call[2] as LeaseCall, leases);
+    else if (cause.kind === 'command') this.#applyCommand(setting, cause.call, outcome[1]);
     else if (cause.name.startsWith('add:')) {
       const serial = Number(cause.name.slice('add:'.length));
       model.add(timedId(serial), model.newAddition(serial, undefined, 0, dateMs));
@@ -148,6 +151,17 @@ export class QueueHistory {
     for (const claim of [...tasks.values().map((task) => task.claim), ...stopped.values()])
       if (claim !== undefined && ended.includes(claim.lease))
         this.#holdings.onTakenAway(claimName(claim.id, claim.token));
+  }
+
+  /** @param leases - The leases after the entry. */
+  #checkRevocation([action, ids]: LeaseCall, leases: Leases): void {
+    if (action !== 'revoke') return;
+    for (const id of ids)
+      this.#verdicts.require(
+        'fence-holds',
+        !this.leaseLasts(id) || !leases.get(id)?.ttlMs,
+        () => `${leaseName(id)} has outlasted its revocation`,
+      );
   }
 
   #applyCommand(setting: CallSetting, call: Envelope, result: unknown): void {

@@ -40,6 +40,13 @@ export const archiveMutants: readonly Mutant[] = [
   },
   {
     ...common,
+    name: 'hold-never-expires',
+    description: 'The members hold their logs for an archive that is gone.',
+    file: 'src/node/snapshots/log-holds.js',
+    edits: [{ find: 'now - reportedAt < HOLD_MS ? from : []', plant: 'from' }],
+  },
+  {
+    ...common,
     name: 'archive-deletes-within-its-period',
     description: 'A backup within the period of `keepMs` replaces the older ones.',
     file: 'src/service/archive/retention.js',

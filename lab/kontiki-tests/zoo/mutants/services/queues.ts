@@ -214,4 +214,11 @@ export const queueMutants: readonly Mutant[] = [
     file: ENTRY,
     edits: [{ find: "without(running, 'startedAt', ", plant: 'without(running, ' }],
   },
+  {
+    ...common,
+    name: 'revoked-lease-lasts',
+    description: 'A revocation is acknowledged, but the lease lasts until it expires.',
+    file: 'src/definition/replica/leases/lease-table.js',
+    edits: [{ find: 'this.end(id, meta);', plant: ';' }],
+  },
 ];
