@@ -63,7 +63,8 @@ async function confirmAndUndo(
   const isActivated = versions.active.index >= plan.index;
   const needsForce = isActivated || preview.left.length > 0;
   // An undo replaces only what the entry itself wrote, so the phrase need not cover the rows. It thus stays valid after an interruption.
-  const phrase = `undo-${plan.index}-${sha256Of(`${plan.clusterId} ${plan.index}`).slice(0, 6)}`;
+  // It covers the date, because members that return to older copies of their directories use an index again.
+  const phrase = `undo-${plan.index}-${sha256Of(`${plan.clusterId} ${plan.index} ${plan.date}`).slice(0, 6)}`;
   const end = (sorted: SortedRows, isChanged: boolean, lines: readonly string[]): void =>
     output.result({ ...jsonOfUndo(plan, sorted), phrase, needsForce, isChanged }, lines);
   if (!output.isJson) output.lines(describePreview(plan, preview));

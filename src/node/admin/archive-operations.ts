@@ -11,6 +11,7 @@ import { BackupFailed, InvalidOptions } from '../../common/errors.ts';
 import { sizes } from '../../platform/sizes.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
+import { termAt } from '../../raft/log/log.ts';
 import { members, SERVICE_MEMBER } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import { isIntegerIn } from '../../raft/option-validation.ts';
@@ -54,9 +55,9 @@ export async function readLog(parts: AnyNodeParts, call: AdminCall): Promise<Bat
   const last = entries?.at(-1);
   if (entries === null || last === undefined) return 'dropped';
   const [own] = (await committedEntries(parts, running, { from: index, to: index }, call)) ?? [];
-  const ownEnd = own && endAt(own);
-  if (ownEnd && (ownEnd.term !== term || ownEnd.checksum !== (checksum ?? ownEnd.checksum)))
-    return 'replaced';
+  // Of the entry at its floor, the log knows only the term.
+  const ownEnd = own ? endAt(own) : { term: termAt(running.state.log, index) ?? term, checksum };
+  if (ownEnd.term !== term || ownEnd.checksum !== (checksum ?? ownEnd.checksum)) return 'replaced';
   const batch = encodeBatch(entries);
   call.progress(null);
   for (let at = 0; at < batch.length; at += sizes.backupChunkBytes)

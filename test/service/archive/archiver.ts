@@ -40,9 +40,7 @@ export class Archiver {
     return this.log.filter((line) => line.startsWith('warn'));
   }
 
-  /** Returns the function that stops the archive. */
-  run({ keepMs, ...connection } = {}) {
-    const stopped = new AbortController();
+  servers(connection = {}) {
     const { clock, ...platform } = this.#cluster.clientPlatform;
     const own = { ...clock, wall: () => this.now };
     const settings = adminSettings({
@@ -50,6 +48,12 @@ export class Archiver {
       platform: { ...platform, clock: own },
       ...connection,
     });
+    return new AdminServers(settings);
+  }
+
+  /** Returns the function that stops the archive. */
+  run({ keepMs, ...connection } = {}) {
+    const stopped = new AbortController();
     const log = {
       info: (line) => this.log.push(`info ${line}`),
       warn: (line) => this.log.push(`warn ${line}`),
@@ -58,7 +62,7 @@ export class Archiver {
     const ended = runArchive({
       folder,
       disk,
-      servers: new AdminServers(settings),
+      servers: this.servers(connection),
       keepMs,
       signal: stopped.signal,
       log,

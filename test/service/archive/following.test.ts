@@ -5,6 +5,7 @@ import { statusCommand } from '../../../cli/operate/cluster/status.ts';
 import { snapshotPolicy } from '../../../src/index.ts';
 import { HOLD_MS } from '../../../src/node/snapshots/log-holds.ts';
 import { sizes } from '../../../src/platform/sizes.ts';
+import { LogSource } from '../../../src/service/archive/log-source.ts';
 import { memoryStorage } from '../../../src/storage/memory.ts';
 import { served } from '../../cli/operate/cluster/operator.ts';
 import { definition, items, withRows } from '../../cli/operate/rows/shop-operator.ts';
@@ -362,4 +363,24 @@ it('its folder may be in one that it cannot read', () =>
     await archiver.moment();
     await stop();
     expect(await archiver.itemsAt()).toEqual(items(3));
+  }));
+
+it("a member notices another term at its log's floor", () =>
+  withArchiver(async ({ api, cluster, archiver }) => {
+    for (let id = 0; new Set(floors(cluster)).size > 1 || floors(cluster)[0] < 5; id += 1) {
+      await api.put({ id });
+      await cluster.sleep(200);
+    }
+    await api.put({ id: 'last' });
+    const { floorIndex: index, term, clusterId } = cluster.leader.status();
+    const servers = archiver.servers();
+    const report = { id: 'a', folder: 'a', from: null, behindMs: 0 };
+    const readAfter = async (after) => {
+      const request = { after, to: index + 1, clusterId, report };
+      const batch = await new LogSource(servers).read('default', request, new AbortController().signal);
+      return typeof batch === 'string' ? batch : 'entries';
+    };
+    expect(await readAfter({ index, term })).toBe('entries');
+    expect(await readAfter({ index, term: term + 1 })).toBe('replaced');
+    servers.close();
   }));
