@@ -15,7 +15,8 @@ export const {
   encodeItems,
   decodeItems,
 } = await load('src/index.js');
-export const { fc, underFaults, simulate, serviceUnderFaults } = await load('lab/index.js');
+export const { fc, underFaults, simulate, serviceUnderFaults, checkHistory, History, registers } =
+  await load('lab/index.js');
 export const { z } = createRequire(`${dir}/package.json`)('zod');
 /** The option `seed`, or nothing for the default seed. */
 export const seeded = (seed) => (seed === undefined ? {} : { seed });
