@@ -13,6 +13,9 @@ export class TestUndecided extends Error {
   }
 }
 
+/** A history without an answer is linearizable, but shows nothing. Any other undecided history may hide a violation. */
+export class NothingToCheck extends TestUndecided {}
+
 /** Returns the error for a `timeMs` that has ended a search before its minimum, such as `one full round`. */
 export function outOfTime(test: string, minimum: string): TestUndecided {
   return new TestUndecided(

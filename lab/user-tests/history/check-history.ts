@@ -1,5 +1,5 @@
 import { formatCounted } from '../../../src/tooling/quantities.ts';
-import { TestUndecided } from '../../support/undecided.ts';
+import { NothingToCheck, TestUndecided } from '../../support/undecided.ts';
 import { checkModel } from './check-model.ts';
 import { hasReturned, type Model, type RecordedCall, ranked } from './model.ts';
 import { describeTimes, NotLinearizable } from './not-linearizable.ts';
@@ -64,7 +64,7 @@ export function checkCalls(
 ): HistoryReport {
   const unknown = calls.filter((call) => !hasReturned(call)).length;
   if (unknown === calls.length)
-    throw new TestUndecided(
+    throw new NothingToCheck(
       `the history has ${formatCounted(unknown, 'call')}, and none with a \`return\`, so there is nothing to check`,
     );
   const keyOf = (call: RecordedCall | undefined): unknown => model.key?.(call?.input);

@@ -29,8 +29,9 @@ export class Omissions {
     this.#lateAnswers += run.lateAnswers.count;
     this.#lateValues += run.lateValues.count;
     for (const { fault } of run.begunSteps) this.#begun.add(fault);
-    for (const sentence of [...run.withoutEffect, ...run.notAwaited, ...run.skips.warnings, ...run.undecided])
+    for (const sentence of [...run.withoutEffect, ...run.notAwaited, ...run.skips.warnings])
       this.#ofRuns.add(sentence);
+    if (run.undecided !== null) this.#ofRuns.add(`a run with faults was undecided: ${run.undecided.message}`);
   }
 
   describe(): Set<string> {

@@ -3,7 +3,7 @@ import { printable } from '../../../src/platform/printable.ts';
 import type { RecordedRun } from '../../reports/report/page/page.ts';
 import type { RunRecording } from '../../reports/report/page/run-recording.ts';
 import { defaultSeed, SEEDS } from '../../support/default-seed.ts';
-import { outOfTime, TestUndecided } from '../../support/undecided.ts';
+import { NothingToCheck, outOfTime, TestUndecided } from '../../support/undecided.ts';
 import { KnownHosts } from '../programs/outside/known-hosts.ts';
 import type { RunPlan, Window } from '../programs/planning/plan.ts';
 import type { Survey } from '../programs/planning/planner.ts';
@@ -69,6 +69,8 @@ export class ScriptTest {
   /** Resolves once the sandbox that the runs of a round share has been removed. */
   #sandbox: Promise<void> | null = null;
   #last: ScriptRun | null = null;
+  /** The first run whose history was too hard to check. */
+  #undecided: ScriptRun | null = null;
   /** Null until a run has shown workers, at which `faults` lets faults aim. */
   #rounds: Rounds | null = null;
   /** The parts that the latest survey did not use. */
@@ -115,7 +117,8 @@ export class ScriptTest {
       throw this.#explain(smallest, await this.#repeats(smallest));
     }
     const { html, replay } = this.#options;
-    if (html !== undefined) writePage(html, this.#recorded(this.#last as ScriptRun));
+    if (html !== undefined) writePage(html, this.#recorded(this.#undecided ?? (this.#last as ScriptRun)));
+    this.#checkDecided();
     if (this.#budget.isTimed && this.#report.clusters < RUNS_MIN)
       throw outOfTime('simulate', `${RUNS_MIN} runs`);
     const rounds = this.#replayed === null ? this.#rounds : null;
@@ -139,6 +142,15 @@ export class ScriptTest {
       });
     const warnings = [...warnOfOtherRelease('simulate', replay), ...omitted];
     return warnings.length === 0 ? report : { ...report, warnings };
+  }
+
+  /** @throws TestUndecided if the history of a run may hide a violation. */
+  #checkDecided(): void {
+    const run = this.#undecided;
+    if (run === null) return;
+    throw new TestUndecided(
+      `simulate is undecided with seed ${seedOf(run)}, because in a run with faults, ${run.undecided?.message}.\nTo reproduce: ${reproduction(replayOf(run))}`,
+    );
   }
 
   /** @throws TestUndecided if a check of `sometimes` has passed in no run, unless `gaps` names it. */
@@ -270,6 +282,7 @@ export class ScriptTest {
     this.#omissions.add(run);
     this.#load.add(run);
     this.#last = run;
+    if (run.undecided !== null && !(run.undecided instanceof NothingToCheck)) this.#undecided ??= run;
     const { workers } = run;
     const { aimed } = run.case;
     for (const [name, has] of workers?.reached ?? [])

@@ -65,3 +65,23 @@ it('a history that faults have left without an answer is a warning, and no failu
   });
   expect(warnings).toContainEqual(expect.stringContaining('a run with faults was undecided'));
 });
+
+it('a history that faults have made too hard to check leaves the test undecided, also in its replay', async () => {
+  const run = (options: object) =>
+    simulate({ faults: ['crash'], ...options }, async (lab) => {
+      const history = new History<{ op: 'read'; key: string }>();
+      let starts = 0;
+      lab.worker(async () => {
+        starts += 1;
+        for (;;) await history.record({ op: 'read', key: 'x' }, () => sleep(100, null));
+      });
+      await lab.sleep(1000);
+      checkHistory(history, { ...registers }, { stepsMax: starts > 1 ? 1 : 1000 });
+    });
+  const { name, message } = await failureOf(run({ seed: 1, runs: 8 }));
+  expect([name, message]).toEqual([
+    'TestUndecided',
+    expect.stringContaining('could not be decided within 1 step'),
+  ]);
+  expect((await failureOf(run({ replay: /replay: '(.+)'/.exec(message)?.[1] }))).message).toBe(message);
+});
