@@ -3,14 +3,16 @@ import fs from 'node:fs';
 import { open, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
+import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
+import { defineStateMachine } from 'kontiki';
 import { simulate } from 'kontiki/lab';
 import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../support/folders.ts';
-import { between, failureOf, nothing } from './support.ts';
+import { between, failureOf, type Main, nothing } from './support.ts';
 
 async function exercise(folder: string): Promise<unknown[]> {
   const at = (name: string): string => join(folder, name);
@@ -33,6 +35,18 @@ async function exercise(folder: string): Promise<unknown[]> {
     () => readFile(at('missing')),
     () => readFile(at('a')),
     () => fs.rmdirSync(at('a')),
+    () => writeFile(at('a/parts'), ['ab', Buffer.from('c')]).then(() => readFile(at('a/parts'), 'utf8')),
+    () =>
+      writeFile(at('a/parts'), fs.createReadStream(at('a/old'))).then(() => readFile(at('a/parts'), 'utf8')),
+    () => fs.realpathSync.native(at('a/old')).endsWith('/a/old'),
+    () => promisify(fs.realpath.native)(at('a/old')).then((path) => path.endsWith('/a/old')),
+    async () => {
+      await using file = await open(at('a/parts'), 'w');
+      await file.chmod(0o600);
+      fs.fchmodSync(file.fd, 0o600);
+      await file.writeFile(Readable.from(['a', 'b']));
+      return await readFile(at('a/parts'), 'utf8');
+    },
     async () => {
       await using file = await open(at('a/old'), 'r+');
       await file.write('Q', 1);
@@ -99,9 +113,48 @@ it('other folders, links and native storage are refused', async () => {
     [() => fs.writeFileSync(`/simulated-disk/..${outside}`, ''), 'fs.writeFileSync() at'],
     [() => fs.renameSync('/simulated-disk/a', outside), 'between the simulated disk and the real one'],
     [() => fs.symlinkSync('/simulated-disk/a', '/simulated-disk/b'), 'only plain files and folders'],
-    [() => new DatabaseSync('/simulated-disk/a.db'), 'unable to open database file'],
+    [() => Promise.try(() => new DatabaseSync('/simulated-disk/a.db')).catch(nothing), 'a file of SQLite at'],
+    [() => new DatabaseSync(':memory:').exec("ATTACH '/simulated-disk/a.db' AS a"), 'a file of SQLite at'],
   ];
   for (const [attempt, refusal] of attempts)
     expect((await failureOf(between(attempt, nothing))).message).toContain(refusal);
   expect(fs.existsSync(outside)).toBe(false);
+});
+
+it('beside nodes, a worker that has not taken `directory` may handle a missing database', async () => {
+  const stateMachine = defineStateMachine({ tables: {}, commands: {}, queries: {} });
+  const codes: unknown[] = [];
+  const tryOpen = (path: string) =>
+    Promise.try(() => new DatabaseSync(path, { readOnly: true })).catch(({ errcode }) => codes.push(errcode));
+  const run = (main: Main) =>
+    simulate({ stateMachine, seed: 1, runs: 1, faults: [] }, async (cluster) => {
+      cluster.worker(main);
+      await cluster.sleep(100);
+    });
+  const missing = join(temporaryFolder(), 'missing.db');
+  await run(() => tryOpen(missing));
+  expect(codes).toContain(14);
+  await expect(run((_self, { directory }) => tryOpen(`${directory}/a.db`))).rejects.toThrow(
+    'a file of SQLite',
+  );
+  expect('errcode' in Error.prototype).toBe(false);
+});
+
+it("the top level of a server cannot change a real file, but a package's own top level can keep a cache", async () => {
+  const folder = temporaryFolder();
+  const at = (name: string): string => join(folder, name);
+  const append = (name: string): string =>
+    `require('node:fs').appendFileSync(${JSON.stringify(at(name))}, 'a')`;
+  fs.mkdirSync(at('node_modules'));
+  fs.writeFileSync(at('node_modules/store.js'), `${append('cache')}; exports.save = () => ${append('log')};`);
+  const run = (name: string, code: string) => {
+    fs.writeFileSync(at(name), code);
+    return between(pathToFileURL(at(name)), nothing);
+  };
+  await run('loads.cjs', "require('store')");
+  await expect(run('saves.cjs', "require('store').save()")).rejects.toThrow('files below /simulated-disk');
+  await expect(run('catches.cjs', `try { ${append('log')} } catch {}`)).rejects.toThrow(
+    'fs.appendFileSync() at',
+  );
+  expect([fs.existsSync(at('cache')), fs.existsSync(at('log'))]).toEqual([true, false]);
 });

@@ -20,6 +20,7 @@ export class FileHandle {
   readonly appendFile = this.#method('appendFile');
   readonly stat = this.#method('fstat');
   readonly truncate = this.#method('ftruncate');
+  readonly chmod = this.#method('fchmod');
   readonly sync = this.#method('fsync');
   readonly datasync = this.#method('fdatasync');
 

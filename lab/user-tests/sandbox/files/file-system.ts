@@ -23,6 +23,7 @@ export const OPERATIONS = {
   fstat: READ,
   access: READ,
   chmod: READ,
+  fchmod: READ,
   realpath: READ,
   exists: READ,
   write: WRITE,
@@ -66,6 +67,10 @@ export class FileSystem {
   async later(operation: Operation, given: unknown[]): Promise<unknown> {
     if ((operation === 'writeFile' || operation === 'appendFile') && typeof given[0] === 'string')
       return this.#writeInSteps(operation, given);
+    if ((operation === 'writeFile' || operation === 'appendFile') && hasChunks(given[1])) {
+      for await (const chunk of given[1]) await this.later(operation, given.with(1, chunk));
+      return;
+    }
     const thread = this.#thread;
     this.#mount();
     this.#noteChange(operation, given);
@@ -119,4 +124,10 @@ export class FileSystem {
     this.#mounted = { files: new Files(disk.tree, writeBack), writeBack };
     return this.#mounted;
   }
+}
+
+/** Whether the data of `writeFile` is a stream or another sequence of chunks. */
+function hasChunks(data: unknown): data is AsyncIterable<unknown> {
+  if (typeof data !== 'object' || data === null || ArrayBuffer.isView(data)) return false;
+  return Symbol.asyncIterator in data || Symbol.iterator in data;
 }

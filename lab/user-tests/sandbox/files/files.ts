@@ -224,6 +224,10 @@ export class Files {
     this.#find(path);
   }
 
+  fchmod(fd: number): void {
+    this.#get(fd);
+  }
+
   /** The disk has no links. */
   realpath(path: string): string {
     this.#find(path);

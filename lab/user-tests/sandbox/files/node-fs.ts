@@ -12,7 +12,7 @@ type Run = (system: FileSystem, given: unknown[], thread: SimulatedThread) => un
 
 /** The real functions would look at the real disk, and report that the file is missing. */
 const LACKING =
-  'cp link symlink readlink opendir mkdtemp mkdtempDisposable statfs watch watchFile openAsBlob readv chown lchown fchown fchmod utimes lutimes futimes glob';
+  'cp link symlink readlink opendir mkdtemp mkdtempDisposable statfs watch watchFile openAsBlob readv chown lchown fchown utimes lutimes futimes glob';
 const TAKES_TWO_PATHS = /^(rename|copyFile|cp|link|symlink)(Sync)?$/;
 
 /** Install it above the refusals, which then apply to all other paths. */
@@ -40,6 +40,8 @@ export function simulateFiles(patches: Patches<SimulatedThread>): void {
       return operation === 'open' ? new FileHandle(system, result as number) : result;
     });
   }
+  route(fs.realpathSync, 'native', (system, given) => system.now('realpath', given));
+  route(fs.realpath, 'native', (system, given) => runWithCallback(system, 'realpath', given));
   // A stream uses the functions above.
   route(fs, 'createWriteStream', (_system, given) => Reflect.construct(fs.WriteStream, given));
   for (const name of LACKING.split(' ')) {
