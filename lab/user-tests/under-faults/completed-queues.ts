@@ -39,18 +39,12 @@ function notingCompletions(plan: Plan, completed: Set<string>): Plan {
   const noting =
     (run: Handler): Handler =>
     (tables, input, meta) => {
-      const taken: (readonly [name: string, queue: Queue, id: string])[] = [];
+      const deleted = new Set<string>();
       const view: Record<string, unknown> = { ...(tables as object) };
-      for (const name of plan.queues.keys()) {
-        const queue = view[name] as Queue;
-        view[name] = withCurrent(queue, () => {
-          const task = queue.current();
-          taken.push([name, queue, task.id]);
-          return task;
-        });
-      }
+      for (const name of plan.queues.keys())
+        view[name] = watchCompletion(view[name] as Queue, () => deleted.add(name));
       const result = run(view as never, input, meta);
-      for (const [name, queue, id] of taken) if (queue.get(id) === undefined) completed.add(name);
+      for (const name of deleted) completed.add(name);
       return result;
     };
   const commands = Array.from(
@@ -60,11 +54,19 @@ function notingCompletions(plan: Plan, completed: Set<string>): Plan {
   return { ...plan, commands: new Map(commands) };
 }
 
-/** The proxy has an empty target, because it could not replace a method of a frozen one. */
-function withCurrent(queue: Queue, current: Queue['current']): object {
+/** Reports the call that removes the current task, because a recurring task is then added again under the same id. */
+function watchCompletion(queue: Queue, onCompleted: () => void): object {
+  let id: string | undefined;
   const get = (_target: object, key: string | symbol): unknown => {
-    const value: unknown = key === 'current' ? current : Reflect.get(queue, key);
-    return typeof value === 'function' ? value.bind(queue) : value;
+    const value: unknown = Reflect.get(queue, key);
+    if (typeof value !== 'function') return value;
+    return (...given: unknown[]) => {
+      const result = value.apply(queue, given);
+      if (key === 'current') id = result.id;
+      else if (id !== undefined && queue.get(id) === undefined) onCompleted();
+      return result;
+    };
   };
+  // The proxy has an empty target, because it could not replace a method of a frozen one.
   return new Proxy({}, { get });
 }

@@ -69,6 +69,23 @@ it('a command may complete its task in a helper', async () => {
   await underFaults({ stateMachine: shop({ commands: { ship } }), ...options, seed: 1, runs: 1 });
 });
 
+it('a command may complete a recurring task, and add it again under its id', async () => {
+  const stateMachine = defineStateMachine({
+    tables: { series: table((row) => row.id), reports: queue() },
+    commands: {
+      schedule: (db) => void db.series.put({ id: db.reports.add(null, { id: 'sales' }) }),
+      repeat(db) {
+        const { id } = db.reports.current();
+        db.reports.delete(id);
+        db.reports.add(null, { id });
+      },
+    },
+  });
+  const commands = { schedule: fc.constant(null), repeat: fc.constant(null) };
+  const invariant = (db) => db.reports.size === db.series.size;
+  await underFaults({ stateMachine, commands, invariant, seed: 1, runs: 1 });
+});
+
 describe.each(['long', 'cluster'])('in the cases of the kind %s', (kind) => {
   it('tasks are claimed, succeed, fail and die, and leases end', async () => {
     const seen = new Set();
