@@ -5,6 +5,7 @@ import { whyNoVerdict } from '../../../lab/user-tests/programs/verdicts.ts';
 
 const rows = new Map([['a', { isSent: true }]]);
 const expected = rows;
+const db = { assertions: rows };
 
 it.each<[string, () => unknown, boolean]>([
   ['a comparison', () => rows.size > 0, true],
@@ -22,6 +23,33 @@ it.each<[string, () => unknown, boolean]>([
   ['a missing row', () => rows.get('b'), false],
   ['a missing row of a variable named like an assertion', () => expected.get('b'), false],
   ['a missing row after a default with brackets', async (key = String('b')) => rows.get(key)?.isSent, false],
+  ['a missing row of a table named like an assertion', () => db.assertions.get('b'), false],
+  [
+    'a missing row that a function with braces returns',
+    () => {
+      const row = rows.get('b'); // It isn't there :(
+      return row?.isSent;
+    },
+    false,
+  ],
+  [
+    'an assertion that a function with braces returns',
+    () => {
+      return assert(rows.size);
+    },
+    true,
+  ],
+  [
+    'an assertion after other uses of `return`',
+    () => {
+      if (rows.size === 0) return false;
+      const isSent = (row: { isSent: boolean }) => {
+        return row.isSent;
+      };
+      assert(rows.values().every(isSent), 'it must; return true');
+    },
+    true,
+  ],
   ['a row', () => rows.get('a'), false],
   ['a count', () => rows.size - 1, false],
 ])('%s is a verdict or not', async (_, check, isVerdict) => {
@@ -36,6 +64,15 @@ it.each([
   [
     ['/mail/send', '/mail/cancel'],
     ['/mail/send', '/mail/cancel'],
+  ],
+  [
+    [
+      '/twirp/shop.v1.Orders/CreateOrder',
+      '/twirp/shop.v1.Orders/SendSMS',
+      '/oauth2/token',
+      '/files/AbCdEfGh',
+    ],
+    ['/twirp/shop.v1.Orders/CreateOrder', '/twirp/shop.v1.Orders/SendSMS', '/oauth2/token', '/files/*'],
   ],
   [['/orders/1', '/orders/2'], [undefined]],
   [

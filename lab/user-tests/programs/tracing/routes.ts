@@ -1,7 +1,7 @@
 // An SDK or a helper can hide the caller's lines, so requests are also told apart by their routes: their paths without the ids.
 
-/** Matches `refund`, `payment_intents`, `sendMessage` and `v2`, but hardly any generated id. */
-const WORD = /^([a-z_.:-]{3,}([A-Z][a-z]{2,})*|[A-Z][a-z]{2,}(\.json)?|v\d+)$/;
+/** Matches `refund`, `payment_intents`, `sendMessage`, `SendSMS`, `shop.v1.Orders`, `oauth2` and `v2`, but hardly any generated id. */
+const WORD = /^(([a-z_.:-]{3,}(v\d\.)?|[A-Z][a-z]{2,})([A-Z][a-z]{2,})*([A-Z]{2,4}|\.json)?|oauth2|v\d+)$/;
 const PREFIX = /^(\/api|\/v\d+)*(?=\/|$)/;
 /** An id can be a word too. If a level of detail gives a site more routes than this, it shows such ids. */
 const ROUTES_MAX = [4, 8];
