@@ -1,4 +1,5 @@
 import { Closed, CommandRefused } from '../../../src/common/errors.ts';
+import { giveHome } from '../../../src/common/leases/holder-home.ts';
 import type { ReadOptions } from '../../../src/common/requests/read-options.ts';
 import type { ProposeOptions } from '../../../src/common/requests/request.ts';
 import type { SubscribeOptions, Subscription } from '../../../src/common/subscriptions/subscription.ts';
@@ -44,7 +45,8 @@ interface Route {
 }
 
 /** The script, or one process of a worker. */
-type Caller = Pick<ScriptThread, 'wait' | 'call' | 'holdUp' | 'isCalledByLeftover'>;
+type Caller = Pick<ScriptThread, 'wait' | 'call' | 'holdUp' | 'isCalledByLeftover'> &
+  Partial<Pick<ScriptThread, 'homeOf'>>;
 
 export interface CallParts {
   readonly subject: Subject;
@@ -116,7 +118,13 @@ export class ScriptCalls {
       breaksPerMille: 0,
       caller: named,
     });
-    return this.connect(name, named, platform);
+    return this.#withHome(name, this.connect(name, named, platform));
+  }
+
+  #withHome<Target extends object>(caller: string, target: Target): Target {
+    const home = this.#thread.homeOf?.(caller);
+    if (home !== undefined) giveHome(target, home);
+    return target;
   }
 
   connect(name: string, named: NamedCaller | undefined, platform: ClientPlatform): ScriptedClient<Untyped> {
@@ -162,7 +170,7 @@ export class ScriptCalls {
   node(id: NodeId): ScriptedNode<Untyped> {
     const machine = this.#cluster.world.machine(id);
     const send = <Result>(call: (node: Node) => Promise<Result>): Promise<Result> => this.#onNode(id, call);
-    return {
+    return this.#withHome<ScriptedNode<Untyped>>(id, {
       id: id as ReplicaId,
       ...this.#callsOn({
         caller: id,
@@ -192,7 +200,7 @@ export class ScriptCalls {
           () => this.#closeNode(id),
         ),
       status: () => this.#thread.call(() => machine.node?.status() ?? null, null),
-    };
+    });
   }
 
   async leader(): Promise<NodeId> {

@@ -8,9 +8,11 @@
 // - `StepLimit` finds a loop that lets no time pass, and polls a promise, a status or the clock.
 // - `Watchdog` finds a loop that calls nothing that could count its steps, such as `while (!done);`.
 import { AsyncResource } from 'node:async_hooks';
+import type { HolderHome } from '../../../src/common/leases/holder-home.ts';
 import type { TimerHandle } from '../../../src/platform/clock.ts';
 import type { SimulatedClock } from '../../worlds/world/simulated/engine/clock.ts';
 import type { Simulation } from '../../worlds/world/simulated/engine/simulation.ts';
+import { isBug } from '../programs/errors.ts';
 import { atLineOf, captureStack, lineOf, ownLineOf } from '../sandbox/call-site.ts';
 import { COMPUTATION_US } from '../sandbox/computation.ts';
 import { isInEndedEnvironment, type TimerClock } from '../sandbox/environment.ts';
@@ -167,6 +169,26 @@ export class ScriptThread {
           (error) => this.onThrown(error, 'the script threw'),
         );
     });
+  }
+
+  /** Returns the services for the leases and the queue workers that the script holds itself, through a client or a node. */
+  homeOf(caller: string): HolderHome {
+    const setTimer = (delayMs: number, callback: () => void): TimerHandle =>
+      this.#setTimer(delayMs, AsyncResource.bind(callback));
+    const { now, clearTimer } = this.#timerClock;
+    return {
+      // A holder reads the wall clock only to notice that its machine was suspended.
+      clock: { now, wall: now, setTimer, clearTimer, endOfTurn: (callback) => void setTimer(0, callback) },
+      random: this.#simulation.random.stream(`holders of ${caller}`),
+      runTask: async (run) => {
+        try {
+          return await run();
+        } catch (error) {
+          if (isBug(error)) this.onThrown(error, 'a task of the script threw');
+          throw error;
+        }
+      },
+    };
   }
 
   /** Refuses all further calls, and abandons the script's waits, which then never settle. */

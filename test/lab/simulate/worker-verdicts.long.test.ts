@@ -122,6 +122,28 @@ it.each([
   expect(await failureOf(test)).toMatch(expected);
 });
 
+describe("the script's own client", () => {
+  it('holds a lease in simulated time', () =>
+    simulate(scripted, async (cluster) => {
+      await using lease = await shop.lease(cluster.client(), { ttlMs: 1000 });
+      await cluster.sleep(3000);
+      await shop.bind(lease).add();
+    }));
+
+  it.each([
+    [() => sleep(100), /^passed$/],
+    [() => assert.fail('shipped twice'), /a task of the script threw .*shipped twice/],
+  ])('runs the task %s, which gives %s', async (handler, expected) => {
+    const test = simulate(scripted, async (cluster) => {
+      const { mail, order } = shop.bind(cluster.client());
+      void mail.work(handler);
+      await order('a');
+      await cluster.eventually((db) => db.mail.size === 0, 5000);
+    });
+    expect(await failureOf(test)).toMatch(expected);
+  });
+});
+
 it("a failed assertion in a job's `onError` fails the test", async () => {
   const test = simulate(scripted, async (cluster) => {
     const onError = () => assert.fail('the job has failed');
