@@ -82,6 +82,24 @@ describe('eventually', () => {
     );
     expect(message).toContain("claimed 'a' with 'to a'");
   });
+
+  it('shows the calls that follow a fault of the nodes, and no renewal that has succeeded', async () => {
+    const test = simulate(scripted, async (cluster) => {
+      cluster.worker(async (service, { outside }) => {
+        await shop.lease(service.machine(), { ttlMs: 3000 });
+        for (let step = 1; step <= 20; step += 1)
+          await sleep(200).then(() => outside(`step-${step}`, () => {}));
+      });
+      await cluster.sleep(1000);
+      cluster.inject({ pause: 'leader', for: '100ms' });
+      await cluster.sleep(200);
+      await cluster.eventually(() => false, 8000);
+    });
+    const message = await failureOf(test);
+    expect(message).toContain("outside('step-7')");
+    expect(message).toContain("outside('step-20')");
+    expect(message).not.toContain('renew');
+  });
 });
 
 it('`always` does not take 0 for true', async () => {

@@ -6,11 +6,17 @@ import type { RunContext } from '../run-context.ts';
 
 const CALLS_MAX = 20;
 const LAST_CALLS = 4;
+const CALLS_AFTER_FAULT = 6;
 const FAILURES_PER_SITE = 2;
 /** A word that occurs in at most this many calls identifies something, such as an order. */
 const ID_CALLS_MAX = 8;
 
-export function relatedCalls({ calls, faults, failure, sightings }: RunContext): Set<Call> {
+export function relatedCalls({ calls: all, faults, failure, sightings }: RunContext): Set<Call> {
+  const disturbed = faults.flatMap(({ call }) => call ?? []);
+  // Renewals go on while `eventually` waits, and would take the place of the application's calls.
+  const calls = all.filter(
+    (call) => call.own !== 'renewal' || call.outcome?.kind !== 'ok' || disturbed.includes(call),
+  );
   const ended = calls.toSorted((a, b) => endOf(a) - endOf(b));
   const mentioning = indexOfIds(ended);
   const named = failure === null ? [] : mentioning(messageOf(failure.error));
@@ -20,7 +26,6 @@ export function relatedCalls({ calls, faults, failure, sightings }: RunContext):
     ended.filter(({ role, data }) => role === 'write' && data.includes(`kv ${key}`)).slice(-LAST_CALLS),
   );
   const failed = firstFailures(ended);
-  const disturbed = faults.flatMap(({ call }) => call ?? []);
   const race = findRace(ended);
   const suspects = disturbed.length > 0 ? disturbed : failed.slice(0, 1);
   const steps = suspects.flatMap((call) => [call, ...stepsAround(call, calls)]);
@@ -39,6 +44,10 @@ export function relatedCalls({ calls, faults, failure, sightings }: RunContext):
         ...others.filter((other) => endOf(other) > atMs).slice(0, 2),
       ]);
     }),
+    // A fault of the nodes aims at no call.
+    ...faults.flatMap(({ call, atMs }) =>
+      call === null ? ended.filter((other) => endOf(other) > atMs).slice(0, CALLS_AFTER_FAULT) : [],
+    ),
   ]);
   // The last calls lead up to an error of the application, but have nothing to do with the check.
   const needsLast = failure?.heading !== 'The check failed' || mostLikelyFirst.size === 0;
