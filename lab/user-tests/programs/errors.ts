@@ -32,9 +32,17 @@ export function noteOwnAbort(error: unknown, signal: AbortSignal | null | undefi
 
 /** Whether the error is a failed assertion or a programming error, which a retry or a `catch` must not hide. */
 export function isBug(error: unknown): boolean {
-  const { name, message, cause, matcherResult } = Object(error);
+  const { name, message, cause } = Object(error);
   if (abortReasons.has(error as object)) return false;
   // `fetch` reports every failure of the network as a TypeError.
   if (name === 'TypeError' && (message === 'fetch failed' || isCausedByFault(cause))) return isBug(cause);
-  return ['AssertionError', 'TypeError', 'ReferenceError'].includes(name) || matcherResult !== undefined;
+  return name === 'TypeError' || name === 'ReferenceError' || isFailedAssertion(error);
+}
+
+/** A `catch` often passes an error on as `cause`. Only an assertion counts there, because an SDK wraps its own TypeErrors too. */
+function isFailedAssertion(error: unknown, depth = 0): boolean {
+  const { name, cause, matcherResult } = Object(error);
+  if (abortReasons.has(error as object)) return false;
+  if (name === 'AssertionError' || matcherResult !== undefined) return true;
+  return cause !== undefined && depth < CAUSES_MAX && isFailedAssertion(cause, depth + 1);
 }

@@ -130,6 +130,11 @@ it('`sometimes` must pass in some run, unless `gaps` names it', async () => {
 
 it.each([
   [() => assert.fail('shipped twice'), /w1 threw at .*: shipped twice/],
+  [
+    () => Promise.reject(new Error('not sent', { cause: new assert.AssertionError({}) })),
+    /w1 threw .*not sent/,
+  ],
+  [() => Promise.reject(new Error('not sent', { cause: new TypeError('timed out') })), /^passed$/],
   [() => Promise.reject(new Error('the provider is down')), /^passed$/],
 ])('a task that fails with %s gives %s', async (handler, expected) => {
   const test = simulate(scripted, async (cluster) => {
