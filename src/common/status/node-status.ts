@@ -139,7 +139,7 @@ export interface QueueStatus {
   readonly workers?: number;
   /** The number of workers that have long been without a free place, if there are any. See docs/reference/queues.md. */
   readonly hungWorkers?: number;
-  /** Present while a task is due, and neither the queue nor the task's group has a worker. */
+  /** Present while a task is due that no worker can take, unless the only cause is that all workers are hung. */
   readonly lacksWorker?: true;
   /** Present while an operator has paused the whole queue. */
   readonly isPaused?: true;

@@ -35,11 +35,11 @@ export function queueNotes(queue: QueueStatus): Note[] {
   return [deadNote, unservedNote, hungNote, waitingNote, pausedNote].flatMap((noteOf) => noteOf(queue));
 }
 
-function unservedNote({ name, workers, lacksWorker }: QueueStatus): Note[] {
+function unservedNote({ name, workers, hungWorkers, lacksWorker }: QueueStatus): Note[] {
   if (!lacksWorker) return [];
   const [cause, advice] = workers
     ? [
-        'each of its workers is limited to another group',
+        `each of its workers ${hungWorkers ? 'seems to hang or ' : ''}is limited to another group`,
         `Start a worker for them. \`kontiki tasks list ${name} --state waiting\` shows their groups.`,
       ]
     : [

@@ -33,12 +33,15 @@ export class Workers {
     return [...(this.#byGroup.get(null) ?? []), ...(own ?? [])];
   }
 
-  /** Whether a task is due that no worker may claim. The search passes only groups that have a worker. */
+  /**
+   * Whether a task is due that no worker can take. Hung workers count only if all are hung, which the status reports by itself. The
+   * search passes only groups that have a worker.
+   */
   hasUnservedTask(): boolean {
-    if (this.#byGroup.has(null)) return false;
-    return this.#table.turns
-      .dueGroups(this.#dateMs)
-      .some((group) => group === undefined || !this.#byGroup.has(group));
+    const working = this.all.filter(({ isHung }) => !isHung);
+    const served = new Set((working.length === 0 ? this.all : working).map(({ group }) => group));
+    if (served.has(null)) return false;
+    return this.#table.turns.dueGroups(this.#dateMs).some((group) => !served.has(group ?? null));
   }
 
   /**
