@@ -39,8 +39,10 @@ export function CallRates({ snapshot }: { snapshot: Snapshot }) {
               <Notice
                 tone="bad"
                 message={`${formatCounted(failingTimers.count, 'timer is', 'timers are')} failing. The timer ${failingTimers.example.name} has had ${formatCounted(failingTimers.example.attempts, 'attempt')}.`}
-                advice={failingTimers.example.message}
-              />
+                advice={null}
+              >
+                <small class="error">{failingTimers.example.message}</small>
+              </Notice>
             )}
           </Card>
         )}

@@ -45,13 +45,14 @@ export function Prose({ text }: { text: string }) {
   return <>{parts.map((part, at) => (at % 2 === 1 ? <code key={at}>{part}</code> : part))}</>;
 }
 
+/** A message can quote a user's text, which must not look like an advised command. */
 export function Notice({ tone, message, advice, children }: Advised & Parent & { tone: Tone }) {
   return (
     <div class={`notice ${tone}`}>
       <Icon tone={tone} />
       <div>
         <p>
-          <Prose text={message} /> {children}
+          {message} {children}
         </p>
         {advice && (
           <p class="faint">

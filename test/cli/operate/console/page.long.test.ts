@@ -252,7 +252,7 @@ itInFirefox('the page shows the members and the rows, and retries a dead task', 
   let attempts = 0;
   work('mail', () => {
     attempts += 1;
-    if (attempts === 1) throw new Error(SCRIPT);
+    if (attempts === 1) throw new Error(`${SCRIPT} Run \`kontiki tasks delete mail\``);
   });
   await api.enqueue(['mail', [{ id: 'welcome', payload: 0 }]]);
   const body = { innerText: () => page.evaluate('document.body.innerText') };
@@ -261,7 +261,7 @@ itInFirefox('the page shows the members and the rows, and retries a dead task', 
       `[...document.querySelectorAll('a, button')].findLast((one) => one.textContent === '${name}').click()`,
     );
   await page.goto((await serve()).url);
-  await shows(body, /tasks need attention.*<script>.*3 of 3 running/s);
+  await shows(body, /tasks need attention.*<script>.*Run `kontiki tasks delete mail`.*3 of 3 running/s);
   expect(await page.evaluate("getComputedStyle(document.querySelector('main')).display")).toBe('grid');
   expect(await page.evaluate("document.querySelectorAll('canvas').length")).toBe(4);
   await click('Show the tasks');
