@@ -9,8 +9,8 @@ export class Timeline {
   points: readonly Point[] = [];
   elections: readonly Election[] = [];
   #stepMs = REFRESH_MS / 2;
-  /** For each group, the term of the last leader that was seen. */
-  readonly #terms = new Map<string, number>();
+  /** For each cluster, the term of the last leader that was seen. A restore gives a group a new cluster, and new terms. */
+  readonly #terms = new Map<string | null, number>();
 
   add(point: Point): void {
     this.points = merged([...this.points, point], this.#stepMs);
@@ -23,9 +23,9 @@ export class Timeline {
   noteLeaders(groups: readonly GroupView[], dateMs: number): void {
     for (const { group, leader, reference } of groups) {
       if (leader === null || reference === null) continue;
-      const before = this.#terms.getOrInsert(group, reference.term);
+      const before = this.#terms.getOrInsert(reference.clusterId, reference.term);
       if (reference.term <= before) continue;
-      this.#terms.set(group, reference.term);
+      this.#terms.set(reference.clusterId, reference.term);
       this.elections = [...this.elections, { dateMs, group, leader }].slice(-ELECTIONS_MAX);
     }
   }

@@ -13,3 +13,15 @@ it('a long history stays small and evenly spaced, and keeps its peaks', () => {
   ]);
   expect(points.slice(-2).map(({ dateMs }) => dateMs)).toEqual([1_495_000, 1_499_000]);
 });
+
+it('an election is marked also in a cluster that has replaced one with a higher term', () => {
+  const timeline = new Timeline();
+  const terms = [
+    ['old', 9],
+    ['new', 1],
+    ['new', 2],
+  ];
+  for (const [dateMs, [clusterId, term]] of terms.entries())
+    timeline.noteLeaders([{ group: 'default', leader: 'a', reference: { clusterId, term } }], dateMs);
+  expect(timeline.elections).toEqual([{ dateMs: 2, group: 'default', leader: 'a' }]);
+});
