@@ -8,7 +8,7 @@ import { archiveNotesOf, archivesOf } from './diagnosis/archive-findings.ts';
 import { type ConnectedCaller, connectedCallers } from './diagnosis/caller-findings.ts';
 import { type Diagnosis, diagnose, type Finding, finding } from './diagnosis/diagnosis.ts';
 import { needsAttention, queuesOf } from './diagnosis/queue-findings.ts';
-import { diagnoseService, viewService } from './diagnosis/service-diagnosis.ts';
+import { type AskGroup, diagnoseService, viewService } from './diagnosis/service-diagnosis.ts';
 import { shellWord } from './output.ts';
 
 /** The default of `--timeout`. It is short, because a member that is down delays the whole table by this much. */
@@ -29,18 +29,24 @@ export interface StatusReport extends Diagnosis {
 
 type Arguments = ConnectionArguments & { readonly service?: boolean | undefined };
 
-/** Asks every member, and so needs no quorum. @param args - The flags that the advised commands repeat. */
+/**
+ * Asks every member, and so needs no quorum.
+ *
+ * @param args - The flags that the advised commands repeat.
+ * @param ask - Replaces the single read of each group's status.
+ */
 export async function readStatus(
   admin: Admin,
   args: Arguments,
   context: ClusterContext,
+  ask?: AskGroup,
 ): Promise<StatusReport> {
   const { connection, signal, clock, service } = context;
   const limits = { signal, timeoutMs: connection.requestTimeoutMs ?? STATUS_TIMEOUT_MS };
-  const asking = admin.status(limits);
+  const asking = ask?.(undefined) ?? admin.status(limits);
   const [found, whole] = await Promise.all([
     asking,
-    service && viewService(service, asking.then(clusterViewOf), context, limits),
+    service && viewService(service, asking.then(clusterViewOf), context, limits, ask),
   ]);
   const view = clusterViewOf(found);
   let diagnosis =
@@ -73,11 +79,10 @@ export async function readStatus(
   const [, ...others] = whole?.groups ?? [];
   const groups = [{ group: connection.group ?? 'default', ...view }, ...others] as const;
   const archives = archivesOf(groups);
-  const isNoted = diagnosis.health === 'healthy' && diagnosis.notes.some(needsAttention);
   return {
     ...diagnosis,
     notes: [...archiveNotesOf(archives), ...diagnosis.notes],
-    verdict: isNoted ? 'healthy, but tasks need attention' : diagnosis.health,
+    verdict: verdictOf(diagnosis),
     isService: isService === true,
     clusterId: view.reference && (context.serviceId ?? view.reference.clusterId),
     queues: groups.flatMap(({ members }) => queuesOf(members)),
@@ -85,6 +90,10 @@ export async function readStatus(
     archives,
     groups,
   };
+}
+
+function verdictOf({ health, notes }: Diagnosis): StatusReport['verdict'] {
+  return health === 'healthy' && notes.some(needsAttention) ? 'healthy, but tasks need attention' : health;
 }
 
 /** Returns the flags that have led to the members, each after a space. */

@@ -50,8 +50,10 @@ const EFFECTS = {
 };
 
 export const errands: Handlers = {
-  search: ({ inspector, report }, query) =>
-    readTasks(inspector, query, ({ examined, total }) => report(progressOf('Examined', examined, total))),
+  search: ({ watch, inspector, report }, query) =>
+    readTasks(inspector, query, watch.advisedGroup, ({ examined, total }) =>
+      report(progressOf('Examined', examined, total)),
+    ),
 
   async history({ watch, signal, report }, { table, key }) {
     const { backup } = watch.args;
@@ -76,25 +78,26 @@ export const errands: Handlers = {
 
   async preview(errand, request) {
     const { action } = request;
-    const { flags } = errand.watch;
+    const { flags, advisedGroup } = errand.watch;
     if (action !== 'retry' && action !== 'delete')
       return { lines: [EFFECTS[action]], errors: [], command: commandOf(request, flags) };
     const preview = await survey(errand, { ...request, action, confirm: undefined });
     const { errors, phrase: confirm } = preview;
     if (confirm === null) return { lines: [describePreview(preview)], errors, command: null };
-    const lines = [describePreview(preview), ...warningsOf(preview)];
+    const lines = [describePreview(preview), ...warningsOf(preview, advisedGroup)];
     return { lines, errors, confirm, command: commandOf({ ...request, confirm }, flags) };
   },
 
   async act(errand, request) {
     const { watch, inspector, report } = errand;
     const { action, queue, taskGroup: group, id = '', token } = request;
+    const { advisedGroup } = watch;
     const refusal = watch.cannot.act;
     if (refusal !== null)
       throw new CommandFailed('KONTIKI_COMMAND_FAILED', refusal.message, { reason: 'not-allowed' });
-    if (action === 'stop') return (await stopTask(inspector, queue, id, token)).lines;
+    if (action === 'stop') return (await stopTask(inspector, { queue, id, token }, advisedGroup)).lines;
     if (action === 'pause' || action === 'resume')
-      return (await pause(inspector, { action, queue, group })).lines;
+      return (await pause(inspector, { action, queue, group }, advisedGroup)).lines;
     const preview = await survey(errand, { ...request, action });
     if (!preview.isConfirmed)
       throw new InvalidInput('the confirmation does not match this action, queue and filters');

@@ -3,6 +3,7 @@ import type { TaskFilter } from '../../../src/definition/protocol/inspection.ts'
 import { formatAge, formatDate } from '../cluster/ages.ts';
 import { InvalidInput } from '../cluster/failures.ts';
 import { scheduleOf, stateOf } from '../coordination/jobs.ts';
+import { jsonOf, typedTextOf } from '../coordination/kv.ts';
 import type { Inspector } from '../inspection/inspector.ts';
 import { formatKey, formatValue, hasFields, parseKey, tagged } from '../rows/row-text.ts';
 import { shortened } from '../rows/shortened.ts';
@@ -28,9 +29,9 @@ export const reads: Handlers = {
     return { workerList, groups };
   },
 
-  async tasks({ machine }, query) {
+  async tasks({ machine, advisedGroup }, query) {
     if (needsScan(query)) throw new InvalidInput('this filter needs a search');
-    return readTasks(machine, query);
+    return readTasks(machine, query, advisedGroup);
   },
 
   tables: ({ machine, source }) => machine.describe('tables', {}, source),
@@ -56,7 +57,7 @@ export const reads: Handlers = {
       key,
       version,
       lease,
-      value: shown(value),
+      value: { short: shortened(typedTextOf(value)), json: linesOf(jsonOf(value)) },
     }));
     return { lines, next, total: after === undefined ? left : null };
   },
@@ -90,6 +91,7 @@ export const reads: Handlers = {
 export async function readTasks(
   inspector: Inspector,
   { queue, state, taskGroup: group, id, error, after }: TaskQuery,
+  advisedGroup: string | undefined,
   onStep?: Parameters<Inspector['tasks']>[1],
 ): Promise<Page<TaskLine>> {
   const filter = { table: queue, state: state as TaskFilter['state'], group, id, error };
@@ -99,7 +101,7 @@ export async function readTasks(
   );
   const lines = tasks.map((task) => ({
     ...{ id: task.id, state: task.state, group: task.group, error: task.error, token: task.token },
-    ...explainTask(queue, task, dateMs),
+    ...explainTask(queue, task, dateMs, advisedGroup),
     attempts: `${task.attempts} of ${attemptsMax}`,
     age: task.addedAt === null ? null : formatAge(dateMs - task.addedAt),
     payload: shown(task.payload),
@@ -108,8 +110,10 @@ export async function readTasks(
 }
 
 function shown(value: unknown): Value {
-  return { short: shortened(formatValue(value)), json: JSON.stringify(tagged(value), null, 2).split('\n') };
+  return { short: shortened(formatValue(value)), json: linesOf(tagged(value)) };
 }
+
+const linesOf = (json: unknown): string[] => JSON.stringify(json, null, 2).split('\n');
 
 function cellOf(field: unknown): string {
   if (field instanceof Date) return field.toISOString();

@@ -26,8 +26,10 @@ import {
   type Traffic,
   trafficBetween,
 } from '../inspection/traffic.ts';
+import { ownGroup } from '../tasks/listing.ts';
 import type { webConsole } from './commands.ts';
 import type { Advised, GroupLine, Snapshot } from './protocol.ts';
+import { StatusPoll } from './status-poll.ts';
 import { Timeline } from './timeline.ts';
 
 export type Arguments = ArgumentsOf<typeof webConsole>;
@@ -41,10 +43,13 @@ export class Watch implements AsyncDisposable {
   readonly context: ClusterContext;
   readonly #admin: Admin;
   readonly #inspectors = new Map<string, Inspector>();
+  readonly #polls = new Map<string | undefined, StatusPoll>();
   readonly #timeline = new Timeline();
   #service: ClusterContext['service'];
   #searchedAt: number;
   #store: StoreInspector | undefined;
+  #storeClusterId: string | undefined;
+  #storeQueries: 'none' | 'running' | 'ended' = 'none';
   #hasStore: boolean | undefined;
   #samples: readonly Sample[] = [];
   #report: StatusReport | undefined;
@@ -87,6 +92,10 @@ export class Watch implements AsyncDisposable {
     return this.#report?.clusterId ?? undefined;
   }
 
+  get advisedGroup(): string | undefined {
+    return ownGroup(this.context);
+  }
+
   /** The flags that lead a command to the same cluster. */
   get flags(): string {
     const { group } = this.args;
@@ -113,10 +122,8 @@ export class Watch implements AsyncDisposable {
   }
 
   async snapshot(): Promise<Omit<Snapshot, 'choices'>> {
-    await this.#searchAgain();
-    const report = await readStatus(this.#admin, this.args, { ...this.context, service: this.#service });
+    const report = await this.#read();
     const { verdict, health, clusterId, problems, notes, groups, queues, archives, callers } = report;
-    this.#remember(report);
     const [sampled] = await Promise.all([
       Promise.all(groups.map(({ group, members }) => sampleMetrics(this.#inspectorOf(group), members))),
       this.#findStore(report),
@@ -155,7 +162,17 @@ export class Watch implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const inspector of this.#inspectors.values()) inspector[Symbol.dispose]();
-    await Promise.all([this.#store?.[Symbol.asyncDispose](), this.#admin.close()]);
+    await Promise.all([this.#closeStore(), this.#admin.close()]);
+  }
+
+  async #read(): Promise<StatusReport> {
+    const wasService = this.#report?.isService === true;
+    await this.#searchAgain();
+    const context = { ...this.context, service: this.#service };
+    const report = await readStatus(this.#admin, this.args, context, (group) => this.#pollOf(group).read());
+    this.#remember(report);
+    // A service that has started after the console is not degraded merely because no search has run yet.
+    return report.isService && !wasService && context.service === null ? this.#read() : report;
   }
 
   #remember(report: StatusReport): void {
@@ -209,16 +226,46 @@ export class Watch implements AsyncDisposable {
   }
 
   /** Only a query reveals whether a group holds keys and locks, so one is sent as soon as the group has a leader. */
-  async #findStore({ isService, groups: [first] }: StatusReport): Promise<void> {
+  async #findStore({ isService, clusterId, groups: [first] }: StatusReport): Promise<void> {
+    // A client stays with its first cluster, which a restore replaces.
+    if (clusterId !== null && clusterId !== this.#storeClusterId) {
+      this.#storeClusterId = clusterId;
+      this.#hasStore = undefined;
+      await this.#closeStore();
+    }
     if (isService) this.#hasStore = true;
     if (this.#hasStore !== undefined || first.leader === null || this.#definition !== undefined) return;
-    this.#hasStore = await this.store.sizes().then(
+    // A silent endpoint can make every query time out, so only the first delays a snapshot.
+    if (this.#storeQueries === 'running') return;
+    const isFirst = this.#storeQueries === 'none';
+    const querying = this.#queryStore();
+    if (isFirst) await querying;
+  }
+
+  async #queryStore(): Promise<void> {
+    const { store } = this;
+    this.#storeQueries = 'running';
+    const hasStore = await store.sizes().then(
       (sizes) => sizes !== null,
       (error) => (Object(error).reason === 'timed-out' ? undefined : false),
     );
-    if (this.#hasStore !== false) return;
-    await this.#store?.[Symbol.asyncDispose]();
+    this.#storeQueries = 'ended';
+    if (store !== this.#store) return;
+    this.#hasStore ??= hasStore;
+    if (this.#hasStore === false) await this.#closeStore();
+  }
+
+  async #closeStore(): Promise<void> {
+    const store = this.#store;
     this.#store = undefined;
+    await store?.[Symbol.asyncDispose]();
+  }
+
+  #pollOf(group: string | undefined): StatusPoll {
+    return this.#polls.getOrInsertComputed(
+      group,
+      () => new StatusPoll(group === undefined ? this.#admin : this.#admin.group(group), this.context),
+    );
   }
 
   #inspectorOf(group: string | undefined): Inspector {

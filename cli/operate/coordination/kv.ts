@@ -207,14 +207,14 @@ const textOf = (value: unknown): string =>
   typeof value === 'string' ? value : JSON.stringify(jsonOf(value));
 
 /** Only a string has quotes, so a bigint, a date or NaN does not look like one. */
-function typedTextOf(value: unknown): string {
+export function typedTextOf(value: unknown): string {
   const json = jsonOf(value);
   if (value === undefined || typeof value === 'bigint') return `${value}${value === undefined ? '' : 'n'}`;
   return typeof json === 'string' && typeof value !== 'string' ? json : JSON.stringify(json);
 }
 
 /** Converts the values of the default codec that `JSON.stringify` would drop, garble or refuse. */
-function jsonOf(value: unknown): unknown {
+export function jsonOf(value: unknown): unknown {
   if (value === undefined || value === null) return null;
   if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return value;
   if (typeof value !== 'object' || value instanceof RegExp || value instanceof Error) return String(value);

@@ -1,6 +1,7 @@
 import { formatCount, formatCounted } from '../../../src/tooling/quantities.ts';
 import { table } from '../../../src/tooling/table.ts';
 import { type ExitCode, exitCode } from '../../exit-code.ts';
+import { withGroup } from '../cluster/diagnosis/diagnosis.ts';
 import type { Output } from '../cluster/output.ts';
 import type { Inspector } from '../inspection/inspector.ts';
 import {
@@ -19,6 +20,7 @@ export async function retryOrDelete(
   inspector: Inspector,
   request: DeadTaskRequest,
   output: Output,
+  advisedGroup: string | undefined,
 ): Promise<ExitCode> {
   const preview = await previewDeadTasks(inspector, request, ({ examined, dead }) =>
     output.progress(() => `examined ${formatCount(examined)} of ${formatCounted(dead, 'dead task')}`),
@@ -35,7 +37,11 @@ export async function retryOrDelete(
   if (matching === 0) return end([describePreview(preview)], exitCode.ok);
   if (!preview.isConfirmed)
     return end(
-      [...formatPreview(preview), ...askToConfirm(phrase, request.confirm, 'action, queue and filters')],
+      [
+        ...formatPreview(preview),
+        ...warningsOf(preview, advisedGroup),
+        ...askToConfirm(phrase, request.confirm, 'action, queue and filters'),
+      ],
       exitCode.refused,
     );
   try {
@@ -66,13 +72,15 @@ function formatPreview(preview: DeadTaskPreview): string[] {
     describePreview(preview),
     ...table([['', 'TASKS', 'SUCH AS', 'LAST ERROR'], ...lines]),
     ...(others > 0 ? [`  and ${formatCounted(others, 'task')} with other errors`] : []),
-    ...warningsOf(preview),
   ];
 }
 
-export function warningsOf({ action, selection }: DeadTaskPreview): string[] {
+export function warningsOf(
+  { action, selection }: DeadTaskPreview,
+  advisedGroup: string | undefined,
+): string[] {
   const warning = `Deleting cannot be undone. \`kontiki rows ${selection.table} --index state dead\` exports the dead tasks.`;
-  return action === 'delete' ? [warning] : [];
+  return action === 'delete' ? [withGroup(warning, advisedGroup)] : [];
 }
 
 export function askToConfirm(phrase: string | null, given: string | undefined, subject: string): string[] {

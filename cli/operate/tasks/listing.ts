@@ -128,7 +128,7 @@ export async function showTask(
   context: ClusterContext,
 ): Promise<ExitCode> {
   const { task, dateMs, attemptsMax } = await readTask(inspector, queue, id);
-  const { summary, advice } = explainTask(queue, task, dateMs);
+  const { summary, advice } = explainTask(queue, task, dateMs, ownGroup(context));
   const ago = (atMs: number | null): string | null =>
     atMs === null ? null : `${formatDate(atMs)} (${formatAge(dateMs - atMs)} ago)`;
   const fields = Object.entries({
@@ -143,7 +143,7 @@ export async function showTask(
   const heading = `Task ${JSON.stringify(id)} of the queue ${queue}: ${summary}.`;
   context.output.result(
     { queue, dateMs, attemptsMax, ...jsonOf(task) },
-    paragraphs([heading], table(fields), advice === null ? [] : [withGroup(advice, ownGroup(context))]),
+    paragraphs([heading], table(fields), advice === null ? [] : [advice]),
   );
   return exitCode.ok;
 }

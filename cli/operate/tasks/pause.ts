@@ -1,6 +1,7 @@
 import type { ChangedPause } from '../../../src/definition/protocol/admin.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
 import { formatCounted } from '../../../src/tooling/quantities.ts';
+import { withGroup } from '../cluster/diagnosis/diagnosis.ts';
 import type { Inspector } from '../inspection/inspector.ts';
 import { needsUpgrade } from '../inspection/needs-upgrade.ts';
 
@@ -18,7 +19,11 @@ export interface PauseOutcome extends ChangedPause {
 }
 
 /** Pauses or resumes a queue, or one of its groups. Each undoes the other, so neither needs a confirmation. */
-export async function pause({ cluster }: Inspector, requested: Requested): Promise<PauseOutcome> {
+export async function pause(
+  { cluster }: Inspector,
+  requested: Requested,
+  advisedGroup: string | undefined,
+): Promise<PauseOutcome> {
   const { action, queue, group } = requested;
   const { isRepeated, ...answer } = await cluster
     .changePause({ action: `${action}-tasks`, table: queue, group })
@@ -39,7 +44,7 @@ export async function pause({ cluster }: Inspector, requested: Requested): Promi
         ]
       : [
           isChange ? `Resumed the ${subject}.` : `The ${subject} was not paused.`,
-          ...stillPaused(answer, group),
+          ...stillPaused(answer, group).map((line) => withGroup(line, advisedGroup)),
         ];
   return { ...answer, action, group: group ?? null, isChange, lines };
 }

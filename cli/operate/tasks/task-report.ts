@@ -1,8 +1,10 @@
 // The queues and their tasks, as plain data and sentences.
 import type { QueueStatus } from '../../../src/common/status/node-status.ts';
 import type { BusyGroups, WorkerList, WorkerSummary } from '../../../src/definition/protocol/inspection.ts';
+import { printable } from '../../../src/platform/printable.ts';
 import { formatAge, formatDate } from '../cluster/ages.ts';
 import type { MemberView } from '../cluster/cluster-view.ts';
+import { withGroup } from '../cluster/diagnosis/diagnosis.ts';
 import { type Note, queueNotes, queueSourceOf } from '../cluster/diagnosis/queue-findings.ts';
 import { CommandFailed } from '../cluster/failures.ts';
 import { shellWord } from '../cluster/output.ts';
@@ -51,20 +53,32 @@ export function describeWorker(worker: WorkerSummary | null): string {
   return `${process ?? `the worker with the lease ${lease}`}${caller === null ? '' : ` (caller ${caller})`}`;
 }
 
+/** Quotes a user's text for an advised command. A backtick would end that command, and an escaped character would name something else. */
+export function advisedWord(text: string, placeholder: string): string {
+  return text.includes('`') || printable(text) !== text ? placeholder : shellWord(text);
+}
+
 /** Returns a few words on what a task does or waits for, and the next step if there is one. */
 export function explainTask(
   queue: string,
   task: Task,
   dateMs: number,
+  advisedGroup?: string,
 ): { summary: string; advice: string | null } {
   const { id, state, group, dueAt, startedAt, worker, waitsFor } = task;
-  const explained = (summary: string, advice: string | null = null) => ({ summary, advice });
-  const [quotedId, inGroup] = [shellWord(id), `${queue} --task-group ${shellWord(group ?? '')}`];
+  const explained = (summary: string, advice: string | null = null) => ({
+    summary,
+    advice: advice && withGroup(advice, advisedGroup),
+  });
+  const [quotedId, inGroup] = [
+    advisedWord(id, 'ID'),
+    `${queue} --task-group ${advisedWord(group ?? '', 'NAME')}`,
+  ];
   if (state === 'running') {
     const since = startedAt === null ? '' : ` for ${formatAge(dateMs - startedAt)}`;
     return explained(
       `running${since} on ${describeWorker(worker)}`,
-      `To abort it, run \`kontiki tasks stop ${queue} ${quotedId}\`.`,
+      `To abort it, run \`kontiki tasks stop ${queue} ${id.startsWith('-') ? '--id ' : ''}${quotedId}\`.`,
     );
   }
   const due = `in ${formatAge((dueAt ?? 0) - dateMs)}, at ${formatDate(dueAt ?? 0)}`;

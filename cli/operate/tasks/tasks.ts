@@ -7,7 +7,6 @@ import { type ExitCode, exitCode } from '../../exit-code.ts';
 import { integerOption } from '../../option-values.ts';
 import { adminCommand } from '../cluster/admin-command.ts';
 import type { ClusterContext } from '../cluster/cluster-command.ts';
-import { withGroup } from '../cluster/diagnosis/diagnosis.ts';
 import { Inspector } from '../inspection/inspector.ts';
 import { endLeases } from './caller-leases.ts';
 import type { tasks } from './commands.ts';
@@ -73,11 +72,9 @@ async function run(admin: Admin, args: Arguments, limit: number, context: Cluste
   const { action, queue = '', task = '', taskGroup: group, id, error, after, confirm } = args;
   const { output } = context;
   const selection = { table: queue, group, id, error };
+  const advisedGroup = ownGroup(context);
   const print = ({ lines, ...json }: { readonly lines: readonly string[] }): ExitCode => {
-    output.result(
-      json,
-      lines.map((line) => withGroup(line, ownGroup(context))),
-    );
+    output.result(json, lines);
     return exitCode.ok;
   };
   using inspector = new Inspector(context);
@@ -91,13 +88,13 @@ async function run(admin: Admin, args: Arguments, limit: number, context: Cluste
     case 'show':
       return await showTask(inspector, queue, task, context);
     case 'stop':
-      return print(await stopTask(inspector, queue, task));
+      return print(await stopTask(inspector, { queue, id: task }, advisedGroup));
     case 'retry':
     case 'delete':
-      return await retryOrDelete(inspector, { action, selection, confirm }, output);
+      return await retryOrDelete(inspector, { action, selection, confirm }, output, advisedGroup);
     case 'pause':
     case 'resume':
-      return print(await pause(inspector, { action, queue, group }));
+      return print(await pause(inspector, { action, queue, group }, advisedGroup));
     case 'end-leases':
       return await endLeases(admin, { caller: queue, confirm }, context);
     default:

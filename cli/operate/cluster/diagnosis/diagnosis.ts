@@ -42,7 +42,7 @@ const FAILED_SNAPSHOTS_MIN = 3;
 
 /** The commands in an advice that act on one group. */
 const GROUP_COMMAND =
-  /(?<=`kontiki (?:(?:member|repair|upgrade|tasks|recover(?! --help)) [^`]*|migrations|status|check))`/g;
+  /(?<=`kontiki (?:(?:member|repair|upgrade|rows|tasks|recover(?! --help)) [^`]*|migrations|status|check))`/g;
 
 /** @param nowMs - The wall-clock time, against which certificates are checked. */
 export function diagnose(view: ClusterView, nowMs: number, group?: string): Diagnosis {

@@ -1,4 +1,4 @@
-import { type Admin, AdminRefused, connect, connectAdmin } from '../../../../src/client/index.ts';
+import { AdminRefused, type ClusterStatus, connect, connectAdmin } from '../../../../src/client/index.ts';
 import { KontikiError } from '../../../../src/common/errors.ts';
 import { Coordinator } from '../../../../src/coordination/coordinator.ts';
 import type { JobStatus } from '../../../../src/coordination/index.ts';
@@ -18,6 +18,9 @@ export interface ServiceView {
   readonly jobs: readonly JobStatus[] | string;
 }
 
+/** Reads the status of a group, or of the connection's own. */
+export type AskGroup = (group: string | undefined) => Promise<ClusterStatus>;
+
 interface Limits {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
@@ -29,6 +32,7 @@ export async function viewService(
   first: Promise<ClusterView>,
   { connection }: ClusterContext,
   limits: Limits,
+  ask?: AskGroup,
 ): Promise<ServiceView> {
   const { secret, tls, platform } = connection;
   const options = { members: service.members, secret, tls, platform };
@@ -36,16 +40,18 @@ export async function viewService(
   const groups = await Promise.all(
     service.groups.map(async ({ group }) => ({
       group,
-      ...(await (group === 'default' ? first : viewGroup(admin.group(group), first, limits))),
+      ...(await (group === 'default'
+        ? first
+        : viewGroup(ask?.(group) ?? admin.group(group).status(limits), first))),
     })),
   );
   return { groups, jobs: (await first).leader === null ? [] : await readJobs(options, limits) };
 }
 
 /** If the group has stopped on every member, they all refuse the call, which must not hide the other groups. */
-async function viewGroup(admin: Admin, first: Promise<ClusterView>, limits: Limits): Promise<ClusterView> {
+async function viewGroup(asking: Promise<ClusterStatus>, first: Promise<ClusterView>): Promise<ClusterView> {
   try {
-    return clusterViewOf(await admin.status(limits));
+    return clusterViewOf(await asking);
   } catch (cause) {
     if (!(cause instanceof AdminRefused)) throw cause;
     const error = { code: cause.code, reason: cause.reason, message: 'no member runs this group' };

@@ -9,7 +9,7 @@ import { Overview, toneOf } from './overview.tsx';
 import { Busy, Mark, Notice } from './parts.tsx';
 import { Queues } from './queues.tsx';
 
-/** A member that does not answer delays each snapshot by three seconds, so the age reaches six. */
+/** A member that falls silent delays one snapshot by three seconds, which is no reason for a warning. */
 const STALE_MS = 8000;
 
 const VIEWS = [

@@ -1,6 +1,8 @@
 import { expect, it } from 'vitest';
 import { PlacementCluster } from '../../../host/placement/placement-cluster.ts';
 import { testMachine } from '../../../lab/cli/test-machine.ts';
+import { endpointsOf, started } from '../../../service/support.ts';
+import { SECRET } from '../../../transport/secrets.ts';
 import { Operator } from '../cluster/operator.ts';
 import { withDesk } from '../tasks/desk.ts';
 import { asPage } from './desk.ts';
@@ -123,4 +125,30 @@ it("a host's groups can be chosen, and the first stands in for a missing group d
     expect(result.command).toBe('kontiki tasks pause mail --group g1');
   };
   await cluster.world.settle(asPage(env, {}, script));
+});
+
+it('a key shows the value that `kontiki kv get` shows', async () => {
+  const endpoints = await endpointsOf('n1');
+  const { kv } = await started({ id: 'n1', endpoints, secret: SECRET, thread: 'main' });
+  const values = [
+    new Set(['ada']),
+    /^a/,
+    new Error('full'),
+    new Date(Number.NaN),
+    { tags: new Set([1]) },
+    5n,
+  ];
+  for (const [at, value] of values.entries()) await kv.put(`k${at}`, value);
+  const env = testMachine({ variables: { KONTIKI_ENDPOINTS: endpoints.join(), KONTIKI_SECRET: SECRET } });
+  await asPage(env, {}, async (call) => {
+    const { result, failure } = await call('keys');
+    expect(failure ?? result.lines.map(({ value }) => value.short)).toEqual([
+      '["ada"]',
+      '/^a/',
+      'Error: full',
+      'null',
+      '{"tags":[1]}',
+      '5n',
+    ]);
+  });
 });

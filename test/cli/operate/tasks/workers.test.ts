@@ -148,3 +148,27 @@ it('show says why a task waits', () =>
     },
     { ordered: true, attemptsMax: 5, retryMs: 100_000 },
   ));
+
+it("the verdict names due tasks whose only worker hangs, although another group's worker is free", () =>
+  withDesk(async ({ api, cluster, status, kinds, show, startWorker, hang }) => {
+    await api.add([0, { id: 'a', group: 'acme' }]);
+    for (const group of ['acme', 'other']) await startWorker(hang, { group });
+    await cluster.sleep(31_000);
+    expect(await kinds()).toEqual([]);
+    await api.add([0, { id: 'b', group: 'acme' }]);
+    expect(await show('b')).toMatchObject({ waitsFor: 'hung-workers' });
+    expect((await status()).out).toMatch(
+      /tasks need attention.*seems to hang or is limited to another group/s,
+    );
+    await startWorker(hang, { group: 'acme' });
+    expect(await kinds()).toEqual([]);
+  }));
+
+it('an advised command does not take the id of a task for an option or for its own end', () =>
+  withDesk(async ({ api, tasks, startWorker, hang }) => {
+    for (const id of ['--help', 'a`b']) await api.add([0, { id }]);
+    await startWorker(hang, { concurrency: 2 });
+    expect((await tasks('show', { task: '--help' })).out).toContain('`kontiki tasks stop mail --id --help`');
+    expect((await tasks('show', { task: 'a`b' })).out).toContain('`kontiki tasks stop mail ID`');
+    expect((await tasks('stop', { task: 'a`b' })).out).toContain('`kontiki tasks retry mail --id ID`');
+  }));
