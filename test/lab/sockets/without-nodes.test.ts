@@ -81,7 +81,7 @@ it('a failure shows the messages, and says so if the run does not repeat', async
         lab.worker(echoServer);
         lab.worker(() => net.connect(7000, 'w1').end('<b>'));
         await lab.sleep(delayMs());
-        assert.fail('no');
+        assert.fail('no\n  not at all');
       }),
     );
   expect((await failing(() => 1000 + ++runs)).message).toContain(
@@ -91,5 +91,6 @@ it('a failure shows the messages, and says so if the run does not repeat', async
   expect(message).toMatch(/w2 → w1 {2}<b>\n.*w1 → w2 {2}</);
   expect(message).not.toContain('another course');
   expect(readFileSync(html, 'utf8')).toMatch(/A sequence diagram of the messages.*&lt;b&gt;/s);
+  expect(readFileSync(html, 'utf8')).toMatch(/<p class="lines">.*no\n {2}not at all/);
   expect(readFileSync(html, 'utf8')).not.toContain('Raft, in the group');
 });

@@ -40,6 +40,7 @@ caption { text-align: left; color: var(--faint); } mark { background: var(--faul
 .distributions text { fill: var(--faint); font-size: 11px; text-anchor: middle; } .distributions .tick { stroke: var(--line); } .distributions .median { stroke: var(--text); stroke-width: 2; }
 .distributions circle { fill: none; stroke: var(--bad); } .distributions .undecided { stroke: var(--fault); } .distributions .passed { fill: var(--leader); fill-opacity: .5; stroke: none; }
 .violation { border-left: 4px solid var(--bad); padding-left: 1rem; } .violation > p { color: var(--bad); font-weight: 600; max-width: 90rem; }
+.violation > p.lines { font-family: ui-monospace, monospace; white-space: pre-wrap; }
 .operations { margin: 0; } .operations figcaption { color: var(--faint); } .operations ol { list-style: none; padding: 0; }
 .operations .track { display: block; position: relative; overflow: hidden; height: 10px; background: var(--field); margin-bottom: .4rem; }
 .operations .bar { position: absolute; height: 10px; min-width: 3px; background: var(--leader); } .operations .open { background: repeating-linear-gradient(135deg, var(--fault) 0 2px, var(--field) 2px 6px); }

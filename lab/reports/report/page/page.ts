@@ -155,7 +155,9 @@ function badge(run: RunResult): string {
 function renderViolation({ violation }: RunResult, timeline: TimelineData): string {
   if (violation === null || timeline.violation === null) return '';
   const { checker, message, atMs } = violation;
-  const label = element('p', {}, escapeHtml(`${message} (${checker}, at ${formatMoment(atMs)})`));
+  // A message of several lines can be a diff, or the bars of a history.
+  const attributes = message.includes('\n') ? { class: 'lines' } : {};
+  const label = element('p', attributes, escapeHtml(`${message} (${checker}, at ${formatMoment(atMs)})`));
   return element('section', { class: 'violation' }, label, evidenceMarkup(timeline.violation));
 }
 
