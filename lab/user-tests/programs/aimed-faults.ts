@@ -15,6 +15,8 @@ export const AIMED_LINE = 0;
 
 /** A process that is back this soon meets the messages and the timers from before its crash. */
 const BRIEF_MS_MAX = 100;
+/** A pause that is `in-time` takes this share of the time until the timeout. */
+const IN_TIME_SHARE = 0.95;
 const SIGNS: Readonly<Record<string, number>> = { ahead: 1, back: -1 };
 
 /** Waits for the triggers of a run's planned faults, and then hands each to the timeline as a step. */
@@ -82,7 +84,7 @@ export class AimedFaults {
     const drawn = drawFault(planned.name, {
       on: { kind: 'ids', ids: [id] },
       from: planned.variant === 'from-servers' ? this.#serversBeside(id) : undefined,
-      forMs: planned.variant === 'brief' ? random.integer(1, BRIEF_MS_MAX) : planned.forMs,
+      forMs: planned.variant === 'brief' ? random.integer(1, BRIEF_MS_MAX) : this.#lengthOf(planned, id),
       random,
       drawShiftMs: () =>
         (SIGNS[planned.variant ?? ''] ?? pick(random, [-1, 1])) * random.integer(outlastMs, 3 * outlastMs),
@@ -93,6 +95,12 @@ export class AimedFaults {
           : { number: calls.lastIndexOf(call), place: placeOf(call), isFetch: call.role === 'fetch' },
     });
     this.#add(drawn, { planned, instance: id, call }, when);
+  }
+
+  #lengthOf({ variant, forMs }: PlannedFault, id: NodeId): number {
+    const { lastTimerDueMs, nowMs } = this.#run;
+    const leftMs = Math.floor(IN_TIME_SHARE * ((lastTimerDueMs.get(id) ?? 0) - nowMs));
+    return variant === 'in-time' && leftMs > 0 ? Math.min(leftMs, forMs) : forMs;
   }
 
   /** Returns undefined, which stands for all other machines, if there is no other server. */
@@ -121,7 +129,13 @@ export class AimedFaults {
 }
 
 function requestVariantOf({ name, variant }: PlannedFault, call: Call | null): RequestVariant | undefined {
-  if (variant === 'ahead' || variant === 'back' || variant === 'from-servers' || variant === 'brief')
+  if (
+    variant === 'ahead' ||
+    variant === 'back' ||
+    variant === 'from-servers' ||
+    variant === 'brief' ||
+    variant === 'in-time'
+  )
     return undefined;
   return variant ?? (name === 'lost-answer' && call?.destination !== undefined ? 'no-answer' : undefined);
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { open, readFile, rename } from 'node:fs/promises';
+import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -84,4 +85,24 @@ it('a history that faults have made too hard to check leaves the test undecided,
     expect.stringContaining('could not be decided within 1 step'),
   ]);
   expect((await failureOf(run({ replay: /replay: '(.+)'/.exec(message)?.[1] }))).message).toBe(message);
+});
+
+it('a pause makes an answer stale, and ends before the timeout of its request', async () => {
+  const { message } = await failureOf(
+    simulate({ seed: 1, faults: ['pause'] }, async (lab) => {
+      lab.worker(() => createServer((_request, response) => response.end(String(Date.now()))).listen(80));
+      lab.worker(async () => {
+        for (;;) {
+          await sleep(500);
+          const answer = await fetch('http://w1.test', { signal: AbortSignal.timeout(1000) }).then(
+            (one) => one.text(),
+            () => null,
+          );
+          assert(answer === null || Date.now() - Number(answer) < 900, 'a stale answer');
+        }
+      });
+      await lab.sleep(10_000);
+    }),
+  );
+  expect(message).toMatch(/a stale answer.*w2 was paused for 9\d\d ms after it sent/s);
 });

@@ -7,8 +7,9 @@ export type Edge = 'before' | 'during' | 'after';
 /**
  * A particular form of a fault of a request, or the direction in which a clock is set. A stall with `back` comes with that wrong date.
  * A fault of the links with `from-servers` spares the clients, and a crash that is `brief` ends before any timeout.
+ * A pause that is `in-time` ends just before the timeout of a request, so that its answer is stale and yet accepted.
  */
-export type Variant = RequestVariant | 'ahead' | 'back' | 'from-servers' | 'brief';
+export type Variant = RequestVariant | 'ahead' | 'back' | 'from-servers' | 'brief' | 'in-time';
 
 /** A step of a scenario, before its details are drawn. */
 export interface PlannedFault {
@@ -33,7 +34,7 @@ export interface PlannedFault {
       }
     | { readonly atMs: number };
   readonly forMs: number;
-  /** Set for the wrong date that comes with a stall. That does not try the wrong date alone, so it covers no target. */
+  /** Set for the wrong date that comes with a stall. That does not try the wrong date alone, so it covers no target. Nor does a repetition. */
   readonly isCompanion?: boolean;
 }
 

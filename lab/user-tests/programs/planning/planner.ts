@@ -14,6 +14,7 @@ import {
   isRequestFault,
   kindsFor,
   namesFor,
+  repeatedTargetsAt,
   STALLS,
   suits,
   type Target,
@@ -60,6 +61,7 @@ export class Planner {
   readonly #callsBySite: ReadonlyMap<string, Call[]>;
   readonly #typical: Target[] = [];
   readonly #others: Target[] = [];
+  readonly #repeated: Target[];
 
   /** @param wanted - The faults of the option `faults`. */
   constructor(survey: Survey, wanted: readonly FaultName[], random: SimulatedRandom) {
@@ -72,6 +74,7 @@ export class Planner {
     this.#kinds = kindsFor(wanted).filter((kind) =>
       needsCall(kind) ? this.#sitesFor(kind).length > 0 : this.#namesAtTime(kind).length > 0,
     );
+    this.#repeated = [...this.#callsBySite.values()].flatMap((some) => repeatedTargetsAt(some, wanted));
     for (const [route, some] of this.#callsBySite.values().flatMap(groupByRoute)) {
       const { typical, others } = targetsAt(some, wanted, toMs);
       const onRoute = (target: Target): Target =>
@@ -92,7 +95,7 @@ export class Planner {
 
   /** The names of the targets of a full round. See `targetOf`. */
   get targets(): string[] {
-    return [...this.#typical, ...this.#others].map(({ site, injection, outcome, marks }) =>
+    return [...this.#typical, ...this.#others, ...this.#repeated].map(({ site, injection, outcome, marks }) =>
       nameOf(site, injection, outcome, marks),
     );
   }
@@ -147,23 +150,36 @@ export class Planner {
    * @param isMakeUp - Aims at the target's first call, with no other fault. A run with the survey's seed must reach that.
    */
   faultsOfStep(step: number, isMakeUp: boolean): PlannedFault[] {
-    const length = this.#typical.length + this.#others.length;
+    const length = this.#typical.length + this.#others.length + this.#repeated.length;
     const round = this.#random.stream(`full round ${Math.floor(step / length)}`);
     const random = this.#random.stream(`step ${step}`);
     const from = step % length;
     const targets = [...shuffled(round, this.#typical), ...shuffled(round, this.#others)].slice(from);
-    const first = targets[0] as Target;
+    const repeated = this.#repeated[from - this.#typical.length - this.#others.length];
+    const first = repeated ?? (targets[0] as Target);
     if (isMakeUp) {
       const fault = this.#faultFor(random, first);
       return withWrongDates([
         { ...fault, id: 0, trigger: { ...fault.trigger, ordinal: (first.calls[0] as Call).ordinal } },
       ]);
     }
+    if (repeated !== undefined) return this.#repetitionsOf(this.#faultFor(random, repeated));
     const together = from < this.#typical.length ? 1 : OTHERS_PER_RUN;
     const faults = this.#survey.isSpread
       ? this.#spread(random, targets, together)
       : targets.slice(0, together).map((target) => this.#faultFor(random, target));
     return withWrongDates(faults.map((fault, id) => ({ ...fault, id })));
+  }
+
+  /** Repeats a short fault throughout the window, because it does harm only to some senders, such as the holder of a lease. */
+  #repetitionsOf(fault: Omit<PlannedFault, 'id'>): PlannedFault[] {
+    const { window, outlastMs } = this.#survey;
+    const repetitions = Array.from({ length: SERIES_FAULTS }, (_, at) => ({
+      ...fault,
+      trigger: { ...fault.trigger, ordinal: 0, fromMs: window.fromMs + (at + 1) * outlastMs },
+      isCompanion: true,
+    }));
+    return [fault, ...repetitions].map((one, id) => ({ ...one, id }));
   }
 
   /**

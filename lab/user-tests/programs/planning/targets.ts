@@ -220,6 +220,16 @@ export function targetsAt(
   };
 }
 
+/** Returns the targets of one call site whose fault is short, and is repeated in a run of its own. */
+export function repeatedTargetsAt(calls: readonly Call[], wanted: readonly FaultName[]): Target[] {
+  const call = calls[0] as Call;
+  if (!isMessageOfPeer(call) || !suits('pause', wanted, call)) return [];
+  return [{ site: call.site, weight: 1, calls, injection: ['pause', 'after', 'in-time'] }];
+}
+
+const isMessageOfPeer = ({ role, victim, shape }: Call): boolean =>
+  role === 'step' && victim === 'peer' && shape.startsWith('message');
+
 /**
  * Kontiki repeats its own calls, and its fuzzer tests that. The application can notice only the loss of a lease, and a task that
  * is lost or late between its claim and its report.
@@ -260,12 +270,10 @@ function splitLoop(target: Target): Target[] {
 const withMark = (calls: readonly Call[], mark: string): Call[] =>
   calls.filter(({ marks }) => marks?.includes(mark));
 
-function injectionsAt(
-  { role, victim, shape }: Call,
-  hasOutcomes: boolean,
-): [typical: Injection[], others: Injection[]] {
+function injectionsAt(call: Call, hasOutcomes: boolean): [typical: Injection[], others: Injection[]] {
+  const { role, victim, shape } = call;
   if (role === 'step') {
-    const hasLinks = victim === 'peer' && shape.startsWith('message');
+    const hasLinks = isMessageOfPeer(call);
     return [[...WORKER_INJECTIONS.step, ...(hasLinks ? MESSAGE_INJECTIONS : [])], [...OTHER_STEP_INJECTIONS]];
   }
   const [typical, others] =

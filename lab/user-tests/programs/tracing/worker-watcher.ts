@@ -28,7 +28,10 @@ export class WorkerWatcher implements ThreadWatcher {
     return {
       now,
       clearTimer,
-      setTimer: (delayMs, callback) => setTimer(delayMs, () => this.#fire(timer, callback)),
+      setTimer: (delayMs, callback) => {
+        this.#run.lastTimerDueMs.set(this.#id, this.#run.nowMs + delayMs);
+        return setTimer(delayMs, () => this.#fire(timer, callback));
+      },
     };
   }
 
