@@ -38,7 +38,14 @@ if (values.one) {
     ? Array.from({ length: Number(values.seeds) }, (_, i) => 1000 * (i + 1))
     : [null];
   let [failed, total] = [0, 0];
-  for (const entry of ['under-faults', 'simulate', 'service-under-faults', 'workers', 'queues-and-leases']) {
+  for (const entry of [
+    'under-faults',
+    'simulate',
+    'service-under-faults',
+    'workers',
+    'queues-and-leases',
+    'systems',
+  ]) {
     for (const name of Object.keys((await import(`./${entry}.mjs`)).bugs)) {
       if (names.length > 0 && !names.includes(name) && !names.includes(entry)) continue;
       for (const seed of seeds) {
