@@ -186,10 +186,16 @@ export class ScriptTest {
       yield { seed: (this.#report.seed + number) % SEEDS, kept: null };
     yield* this.#secondSurvey(null);
     const plans = this.#rounds?.plans({ rounds: runs === undefined ? 1 : Infinity }).take(runs ?? Infinity);
-    if (this.#rounds !== null && (runs ?? Infinity) === Infinity)
-      for (const at of this.#failoverTimes.keys())
-        yield this.#caseOf(this.#planOf(FIRST_FAILOVER + at), null);
+    const isCounted = (runs ?? Infinity) !== Infinity;
+    if (!isCounted) yield* this.#failoverCases();
     for (const plan of plans ?? []) yield this.#caseOf(plan, null);
+    // A coverage of 1 must mean the same with any options.
+    if (isCounted && this.#rounds?.coverage === 1) yield* this.#failoverCases();
+  }
+
+  *#failoverCases(): Generator<ScriptCase> {
+    if (this.#rounds === null) return;
+    for (const at of this.#failoverTimes.keys()) yield this.#caseOf(this.#planOf(FIRST_FAILOVER + at), null);
   }
 
   *#replayedCases({ seed, number, ids }: Replay): Generator<ScriptCase> {

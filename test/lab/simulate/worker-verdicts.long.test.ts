@@ -282,6 +282,17 @@ describe('a run that leaves out what the first has not used', () => {
     expect(message).toMatch(/a command was slow\n\nFaults:\n.*partition.* n\d/);
     expect(await failureOf(test(/replay: '(.*)'/.exec(message)?.[1]))).toBe(message);
   });
+
+  it('is joined by them also if `runs` covers a full round', async () => {
+    const test = (options = {}) =>
+      simulate({ ...usual, faults: ['partition'], ...options }, async (cluster) => {
+        cluster.worker((service) => shop.bind(service.machine()).add().then(Boolean, Boolean));
+        await cluster.sleep(500);
+      });
+    const { clusters } = await test();
+    const [surveys, failovers] = [2, 4];
+    expect(await test({ runs: clusters - surveys - failovers })).toMatchObject({ clusters, coverage: 1 });
+  });
 });
 
 it('a failure shows the running calls last, the violation, and a late arrival as a fault in its column', async () => {
