@@ -110,7 +110,7 @@ export class Catalogue {
     file: HeadedFile,
   ): Promise<{ readonly span: Span | null; readonly damage: string | null }> {
     const lastDate = this.#successors.get(file.name)?.previous?.date;
-    const found = await surveyFile(this.reading, file.name);
+    const found = await this.#momentsIn(file.name);
     const moments = found.moments.filter(({ date }) => date <= (lastDate ?? date));
     const last = moments.at(-1);
     const damage = damageOf(file.name, found, lastDate === undefined ? null : last?.date === lastDate);
@@ -146,8 +146,16 @@ export class Catalogue {
   /** Whether a file is only what a crash before its first moment has left. */
   async isUnfinished(name: string): Promise<boolean> {
     if (this.#successors.has(name)) return false;
-    const { moments, damagedAt } = await surveyFile(this.reading, name);
+    const { moments, damagedAt } = await this.#momentsIn(name);
     return moments.length === 0 && damagedAt === null;
+  }
+
+  /** A running archive deletes its newest file only if that has failed to get a moment, as on a full disk. */
+  async #momentsIn(name: string): Promise<FileSurvey> {
+    const isNewest = name === this.names.findLast((one) => kindOf(one) === 'entries');
+    const reading = surveyFile(this.reading, name);
+    const found = await (isNewest ? reading.catch(nullWhenDeleted) : reading);
+    return found ?? { moments: [], bytes: 0, damagedAt: null };
   }
 
   #whyUnusable(name: string): string {

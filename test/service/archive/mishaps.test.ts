@@ -1,4 +1,4 @@
-import { readFileSync, truncateSync } from 'node:fs';
+import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { archiveCommand } from '../../../cli/operate/past/archive.ts';
 import { historyCommand } from '../../../cli/operate/past/history.ts';
@@ -6,6 +6,7 @@ import { undoCommand } from '../../../cli/operate/past/undo.ts';
 import { snapshotPolicy } from '../../../src/index.ts';
 import { sizes } from '../../../src/platform/sizes.ts';
 import { HEADER_BYTES } from '../../../src/service/archive/format.ts';
+import { contentsOf } from '../../../src/service/archive/ranges.ts';
 import { memoryStorage } from '../../../src/storage/memory.ts';
 import { served } from '../../cli/operate/cluster/operator.ts';
 import { definition, linesOf, withRows } from '../../cli/operate/rows/shop-operator.ts';
@@ -156,3 +157,14 @@ it('backups that the members cannot follow with entries are spaced out, and do n
     () => ({ snapshots: snapshotPolicy({ entries: 2, keepEntries: 0 }), storage: measured() }),
   );
 });
+
+it('a read outlasts the deletion of a file that has failed to get a moment', () =>
+  withArchiver(async ({ archiver }) => {
+    await (await archiver.start())();
+    const { clusters } = await archiver.contents();
+    const failed = `${archiver.folder}/0000000099-20270110T000000Z.entries`;
+    writeFileSync(failed, '');
+    const catalogue = await archiver.catalogue();
+    rmSync(failed);
+    expect((await contentsOf(catalogue)).clusters).toEqual(clusters);
+  }));
