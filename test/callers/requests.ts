@@ -102,6 +102,7 @@ const keys = {
   locks: [query('locks', 'a/', 'a0'), OBSERVERS],
   'locks with any name': [query('locks', '', null), READERS_OF_ALL],
   leader: [query('leader', 'a/x'), OBSERVERS],
+  owned: [query('owned', 'worker'), ['admin:*']],
   status: [query('status'), MONITORS],
   'watch of a prefix': [follow('coordination.keys', { from: 'a/', to: 'a0' }), READERS],
   'watch of all keys': [follow('coordination.keys'), READERS_OF_ALL],
