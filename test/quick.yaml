@@ -242,6 +242,7 @@ adapters:
 service:
   owns: [src/service, test/service]
   tests:
+    - test/service/archive
     - test/service/backup
     - test/service/client-certificate.test.ts
     - test/service/imports.test.ts

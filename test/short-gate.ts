@@ -26,6 +26,7 @@ export const shortGate: readonly string[] = [
   'test/service/archive/',
   'test/service/sql-reads.long.test.ts',
   // These take only seconds, but would take `npm test` past its four minutes.
+  'test/cli/operate/past/undo.long.test.ts',
   'test/cli/operate/rows/importing.long.test.ts',
   'test/service/certificate-files.long.test.ts',
   'test/service/own-secret.long.test.ts',
