@@ -78,12 +78,13 @@ async function replacedFiles(
   return [];
 }
 
-/** Returns the cluster's files before a series, with the older series first. */
+/** Returns the cluster's files before a series, with the older series first. A series with a group that this one lacks is left out. */
 async function filesBefore(catalogue: Catalogue, series: Series): Promise<string[]> {
   const clusterId = clusterOf(series.base);
+  const groups = new Set(series.base.groups.map(({ group }) => group));
   const names: string[] = [];
   for (const other of catalogue.series.slice(0, catalogue.series.indexOf(series)))
-    if (clusterOf(other.base) === clusterId)
+    if (clusterOf(other.base) === clusterId && other.base.groups.every(({ group }) => groups.has(group)))
       names.push(...other.files.map(({ name }) => name), other.base.backup);
   const followed = new Set(catalogue.series.map(({ base }) => base.backup));
   // A crash can leave a backup without entries, or a file without a head.

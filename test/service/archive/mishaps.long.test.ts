@@ -5,7 +5,7 @@ import { historyCommand } from '../../../cli/operate/past/history.ts';
 import { undoCommand } from '../../../cli/operate/past/undo.ts';
 import { snapshotPolicy } from '../../../src/index.ts';
 import { sizes } from '../../../src/platform/sizes.ts';
-import { HEADER_BYTES } from '../../../src/service/archive/format.ts';
+import { encodeRecord, HEADER_BYTES, RecordKind } from '../../../src/service/archive/format.ts';
 import { contentsOf } from '../../../src/service/archive/ranges.ts';
 import { memoryStorage } from '../../../src/storage/memory.ts';
 import { served } from '../../cli/operate/cluster/operator.ts';
@@ -168,3 +168,20 @@ it('a read outlasts the deletion of a file that has failed to get a moment', () 
     rmSync(failed);
     expect((await contentsOf(catalogue)).clusters).toEqual(clusters);
   }));
+
+it.each([
+  ['keeps an old series with a further group', ['sql'], true],
+  ['deletes an old series with the same groups', [], false],
+])('--keep %s', (_, further, isKept) =>
+  withArchiver(async ({ archiver }) => {
+    await (await archiver.start())();
+    const [{ head }] = (await archiver.catalogue()).series[0].files;
+    const name = '0000000000-20270110T000000Z';
+    const groups = [...head.groups, ...further.map((group) => ({ ...head.groups[0], group }))];
+    const older = Buffer.from(JSON.stringify({ ...head, backup: `${name}.backup`, groups }));
+    writeFileSync(`${archiver.folder}/${name}.entries`, encodeRecord(0, RecordKind.head, older));
+    writeFileSync(`${archiver.folder}/${name}.backup`, '');
+    await (await archiver.start({ keepMs: 1000 }))();
+    expect(archiver.files('.backup').includes(`${name}.backup`)).toBe(isKept);
+  }),
+);
